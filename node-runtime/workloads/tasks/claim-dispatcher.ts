@@ -5,14 +5,10 @@
  */
 import { tooManyOpen } from "../../http/connection-limiter.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { Store } from "../../store/store.ts";
+import type { TaskContext } from "./context.ts";
 import { followUpRead } from "./follow-up-reads.ts";
 import { getTaskIdFromKey, type LocatedTask, queueOrder, queuePrefix, typeQueuePrefix } from "./layout.ts";
-import { maintenanceProblem, notInMaintenance, type MaintenanceMode } from "./maintenance.ts";
-import type { TaskMetrics } from "./metrics.ts";
-import type { TaskSettings } from "./settings.ts";
-import type { TaskReader } from "./task-reader.ts";
-import type { TransitionWriter } from "./transition-writer.ts";
+import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
 import { claim, passDeadline, release } from "./transitions.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
 
@@ -26,16 +22,6 @@ interface ClaimRequest {
   readonly wait: number;
   /** Aborts if the client disconnects or is rejected from now on. In the latter case the reason is the ApiProblem. */
   readonly signal?: AbortSignal;
-}
-
-interface ClaimDispatcherDeps {
-  store: Store;
-  reader: TaskReader;
-  writer: TransitionWriter;
-  maintenance: MaintenanceMode;
-  metrics: TaskMetrics;
-  settings: () => TaskSettings;
-  now: () => number;
 }
 
 /** Maximum tasks assigned per round, about what fits in one transaction. */
@@ -62,13 +48,13 @@ interface Waiter {
 }
 
 export class ClaimDispatcher {
-  readonly #deps: ClaimDispatcherDeps;
+  readonly #deps: TaskContext;
   readonly #waiters = new WaiterRegistry<Waiter>();
   #arrivals = 0;
   #waitingEnded = false;
   #running: Promise<void> | null = null;
 
-  constructor(deps: ClaimDispatcherDeps) {
+  constructor(deps: TaskContext) {
     this.#deps = deps;
   }
 

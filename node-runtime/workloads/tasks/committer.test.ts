@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { Store } from "../../store/store.ts";
 import { type Change, Committer, selectBatch } from "./committer.ts";
 import { ledgerKey } from "./layout.ts";
-import { readLedger, type LogRecord } from "./ledger.ts";
+import { type LogRecord, toStoredLedger } from "./ledger.ts";
 import { openTestStore } from "./testing/nodes.ts";
 
 const record: LogRecord = { at: 1, actor: "a", action: "submit", taskId: "t", type: "x", from: null, to: "pending" };
@@ -19,7 +19,7 @@ function put(key: string, guardRevision?: number, value = "v"): Change {
 
 async function readPendingCount(store: Store, nodeId: string): Promise<number> {
   const entry = await store.get(ledgerKey(nodeId));
-  return entry === null ? 0 : readLedger(entry.value).counts.pending;
+  return toStoredLedger(entry).ledger.counts.pending;
 }
 
 describe("selectBatch", () => {

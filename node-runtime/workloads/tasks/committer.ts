@@ -14,7 +14,8 @@ import {
   encodeRecords,
   type Ledger,
   type LogRecord,
-  readLedger,
+  type StoredLedger,
+  toStoredLedger,
   withRecords,
 } from "./ledger.ts";
 import type { TaskStatus } from "./task.ts";
@@ -55,16 +56,11 @@ interface PendingChange {
   rounds: number;
 }
 
-interface CachedLedger {
-  readonly ledger: Ledger;
-  readonly revision: number;
-}
-
 export class Committer {
   readonly #store: Store;
   readonly #nodeId: string;
   readonly #ledgerKey: string;
-  #cached: CachedLedger | null = null;
+  #cached: StoredLedger | null = null;
   #queue: PendingChange[] = [];
   /** The effect that the queued changes will have on the counts. */
   readonly #waitingCounts: Record<TaskStatus, number> = { ...emptyLedger.counts };
@@ -102,7 +98,7 @@ export class Committer {
   }
 
   /** Adopts a newer stored ledger. In a standby, the primary's node with the same id writes it. */
-  catchUp(stored: CachedLedger): void {
+  catchUp(stored: StoredLedger): void {
     if (this.#running === null && stored.revision > (this.#cached?.revision ?? 0)) this.#cached = stored;
   }
 
@@ -162,7 +158,7 @@ export class Committer {
     for (const read of result.results) {
       if (read.operation === "get" && read.entry !== null) entries.set(read.entry.key, read.entry);
     }
-    if (failedGuards(guards, entries).size > 0) this.#cached = toCachedLedger(entries.get(this.#ledgerKey) ?? null);
+    if (failedGuards(guards, entries).size > 0) this.#cached = toStoredLedger(entries.get(this.#ledgerKey) ?? null);
     this.#resolveFailedBatch(batch, entries);
   }
 
@@ -189,7 +185,7 @@ export class Committer {
     }
   }
 
-  #createLedgerOperations(cached: CachedLedger, next: Ledger, changes: readonly Change[]): Operation[] {
+  #createLedgerOperations(cached: StoredLedger, next: Ledger, changes: readonly Change[]): Operation[] {
     const records = changes.flatMap((change) => change.records);
     const put: Operation = { operation: "put", key: this.#ledgerKey, value: JSON.stringify(next) };
     if (records.length === 0) return [put];
@@ -197,7 +193,7 @@ export class Committer {
     return [put, { operation: "put", key, value: encodeRecords(records) }];
   }
 
-  #ledgerGuard(cached: CachedLedger): Guard {
+  #ledgerGuard(cached: StoredLedger): Guard {
     return { key: this.#ledgerKey, target: "modRevision", revision: cached.revision };
   }
 
@@ -215,8 +211,8 @@ export class Committer {
     }
   }
 
-  async #readLedger(): Promise<CachedLedger> {
-    return toCachedLedger(await this.#store.get(this.#ledgerKey));
+  async #readLedger(): Promise<StoredLedger> {
+    return toStoredLedger(await this.#store.get(this.#ledgerKey));
   }
 }
 
@@ -224,12 +220,6 @@ function nextLedger(ledger: Ledger, changes: readonly Change[]): Ledger {
   const records = changes.flatMap((change) => change.records);
   const counted = records.length === 0 ? ledger : withRecords(ledger, records);
   return changes.reduce((current, change) => change.updateLedger?.(current) ?? current, counted);
-}
-
-function toCachedLedger(entry: Entry | null): CachedLedger {
-  return entry === null
-    ? { ledger: emptyLedger, revision: 0 }
-    : { ledger: readLedger(entry.value), revision: entry.modRevision };
 }
 
 /** Capacity that the ledger and the log need in a transaction: one compare, two operations, and their bytes. */

@@ -1,26 +1,13 @@
 /** Health checks and activity report of the workload. */
 import type { HealthCheck } from "../../common/health-check.ts";
-import type { Store } from "../../store/store.ts";
-import type { ClaimDispatcher } from "./claim-dispatcher.ts";
-import type { Committer } from "./committer.ts";
+import type { TaskComponents } from "./index.ts";
+import type { TaskContext } from "./context.ts";
 import { dueEnd, duePrefix } from "./layout.ts";
-import { keptRecords, type LedgerReader } from "./ledger.ts";
-import type { MaintenanceMode } from "./maintenance.ts";
-import type { TaskSettings } from "./settings.ts";
-import type { Sweeper } from "./sweeper.ts";
-import type { TaskReader } from "./task-reader.ts";
+import { keptRecords } from "./ledger.ts";
 import { claimBody, formatTime } from "./task.ts";
 
-// Cluster-wide counts for the API, the status page and the health checks.
-
-interface StatsDeps {
-  ledgers: LedgerReader;
-  reader: TaskReader;
-  settings: () => TaskSettings;
-  now: () => number;
-}
-
-export async function statsBody({ ledgers, reader, settings, now }: StatsDeps): Promise<Record<string, unknown>> {
+/** Returns cluster-wide counts for the API, the status page and the health checks. */
+export async function statsBody({ ledgers, reader, settings, now }: TaskContext): Promise<Record<string, unknown>> {
   const [{ counts, totals, log }, oldest] = await Promise.all([ledgers.sum(), reader.oldestPending()]);
   const { maxQueued, retention } = settings();
   return {
@@ -36,14 +23,6 @@ export async function statsBody({ ledgers, reader, settings, now }: StatsDeps): 
   };
 }
 
-interface HealthDeps extends StatsDeps {
-  store: Store;
-  committer: Committer;
-  dispatcher: ClaimDispatcher;
-  maintenance: MaintenanceMode;
-  sweeper: Sweeper;
-}
-
 /** Fraction of the queue limit at which the queue is degraded. */
 const queueWarningRatio = 0.9;
 
@@ -57,12 +36,12 @@ const overdueSweepIntervals = 5;
 const maxOperationsShown = 100;
 
 /** @throws the store's errors, which the caller reports as the store being down */
-export async function checkTasks(deps: HealthDeps): Promise<HealthCheck[]> {
+export async function checkTasks(deps: TaskComponents): Promise<HealthCheck[]> {
   const [queue, age, claims] = await Promise.all([checkQueue(deps), checkAge(deps), checkClaims(deps)]);
   return [queue, age, claims, checkSweep(deps)];
 }
 
-async function checkQueue({ ledgers, settings }: HealthDeps): Promise<HealthCheck> {
+async function checkQueue({ ledgers, settings }: TaskComponents): Promise<HealthCheck> {
   const { counts } = await ledgers.sum();
   const depth = counts.pending + counts.scheduled;
   const limit = settings().maxQueued;
@@ -76,7 +55,7 @@ async function checkQueue({ ledgers, settings }: HealthDeps): Promise<HealthChec
   return { name: "task_queue", status: "degraded", reason, details };
 }
 
-async function checkAge({ reader, now }: HealthDeps): Promise<HealthCheck> {
+async function checkAge({ reader, now }: TaskComponents): Promise<HealthCheck> {
   const oldest = await reader.oldestPending();
   const age = oldest === null ? 0 : Math.max(0, now() - oldest.task.queuedAt);
   const details = { oldest_pending_seconds: oldest === null ? null : age / 1000 };
@@ -85,7 +64,7 @@ async function checkAge({ reader, now }: HealthDeps): Promise<HealthCheck> {
   return { name: "task_age", status: "degraded", reason, details };
 }
 
-async function checkClaims({ store, settings, now }: HealthDeps): Promise<HealthCheck> {
+async function checkClaims({ store, settings, now }: TaskComponents): Promise<HealthCheck> {
   const overdueBefore = now() - overdueSweepIntervals * settings().sweepInterval;
   const { entries } = await store.range({
     start: duePrefix("expiry"),
@@ -99,7 +78,7 @@ async function checkClaims({ store, settings, now }: HealthDeps): Promise<Health
   return { name: "task_claims", status: "degraded", reason, details };
 }
 
-function checkSweep({ sweeper }: HealthDeps): HealthCheck {
+function checkSweep({ sweeper }: TaskComponents): HealthCheck {
   const { lastSweep, lastError } = sweeper.status();
   const details = { last_sweep: formatTime(lastSweep) };
   if (lastError === null) return { name: "task_sweep", status: "healthy", details };
@@ -107,7 +86,7 @@ function checkSweep({ sweeper }: HealthDeps): HealthCheck {
 }
 
 /** Returns the running tasks and this node's in-progress work. */
-export async function describeActivity(deps: HealthDeps): Promise<Record<string, unknown>> {
+export async function describeActivity(deps: TaskComponents): Promise<Record<string, unknown>> {
   const { reader, maintenance, committer, dispatcher, sweeper, now } = deps;
   const [stats, state, running] = await Promise.all([
     statsBody(deps),

@@ -24,7 +24,7 @@ export const idempotencyHeaders = z.object({
  * Returns the body with the header's key.
  * @throws ApiProblem `invalid-request` if the body has a different key
  */
-export function withIdempotencyHeader<Body extends { readonly idempotency_key?: string }>(
+export function withIdempotencyHeader<Body extends { readonly idempotency_key?: string | undefined }>(
   body: Body,
   { "idempotency-key": header }: z.output<typeof idempotencyHeaders>,
 ): Body {

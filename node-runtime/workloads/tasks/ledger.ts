@@ -3,9 +3,9 @@
  * submits and another claims. In normal operation no node writes another's ledger, so nodes that share a store do not
  * contend for counters. Pure.
  */
-import type { Entry, Store } from "../../store/store.ts";
-import type { Committer } from "./committer.ts";
-import { ledgerKey, ledgerPrefix, logPrefix } from "./layout.ts";
+import type { Entry } from "../../store/store.ts";
+import type { TaskContext } from "./context.ts";
+import { ledgerPrefix, logPrefix } from "./layout.ts";
 import { type Action, actions, type TaskStatus, taskStatuses } from "./task.ts";
 
 export interface Ledger {
@@ -46,9 +46,10 @@ export const emptyLedger: Ledger = {
   log: { written: 0, firstKept: 0, trimmedThrough: 0 },
 };
 
-export function readLedger(value: string): Ledger {
-  const stored = JSON.parse(value) as Ledger;
-  return { ...stored, totals: { ...emptyLedger.totals, ...stored.totals } };
+export function toStoredLedger(entry: Entry | null): StoredLedger {
+  if (entry === null) return { ledger: emptyLedger, revision: 0 };
+  const stored = JSON.parse(entry.value) as Ledger;
+  return { ledger: { ...stored, totals: { ...emptyLedger.totals, ...stored.totals } }, revision: entry.modRevision };
 }
 
 export function withRecords(ledger: Ledger, records: readonly LogRecord[]): Ledger {
@@ -63,7 +64,7 @@ export function withRecords(ledger: Ledger, records: readonly LogRecord[]): Ledg
 }
 
 /** Sums counts, totals and log positions over the cluster. `trimmedThrough` is the maximum. */
-export function sumLedgers(ledgers: Iterable<Ledger>): Ledger {
+function sumLedgers(ledgers: Iterable<Ledger>): Ledger {
   const counts = { ...emptyLedger.counts };
   const totals = { ...emptyLedger.totals };
   const log = { ...emptyLedger.log };
@@ -90,59 +91,44 @@ function zeros<Name extends string>(names: readonly Name[]): Record<Name, number
 /** Maximum age of other nodes' counts if exact values are not needed. */
 const maxCacheAgeMilliseconds = 1_000;
 
+type LedgerReaderDeps = Pick<TaskContext, "store" | "committer" | "nodeId" | "now">;
+
 export class LedgerReader {
-  readonly #store: Store;
-  readonly #committer: Committer;
-  readonly #ownKey: string;
-  readonly #now: () => number;
+  readonly #deps: LedgerReaderDeps;
   #others: Ledger = sumLedgers([]);
   #readAt = Number.NEGATIVE_INFINITY;
 
-  constructor(deps: { store: Store; committer: Committer; nodeId: string; now: () => number }) {
-    this.#store = deps.store;
-    this.#committer = deps.committer;
-    this.#ownKey = ledgerKey(deps.nodeId);
-    this.#now = deps.now;
+  constructor(deps: LedgerReaderDeps) {
+    this.#deps = deps;
   }
 
-  /** Reads every node's current ledger, and the revision of the read. */
-  async all(): Promise<{ readonly ledgers: ReadonlyMap<string, StoredLedger>; readonly revision: number }> {
-    const { entries, revision } = await this.#store.range({ prefix: ledgerPrefix });
-    const ledgers = new Map<string, StoredLedger>();
-    for (const entry of entries) {
-      ledgers.set(entry.key.slice(ledgerPrefix.length), {
-        ledger: readLedger(entry.value),
-        revision: entry.modRevision,
-      });
-    }
-    this.#updateCache(ledgers);
-    return { ledgers, revision };
+  /** Reads every node's current ledger, their sum, and the revision of the read. */
+  async all(): Promise<{ ledgers: ReadonlyMap<string, StoredLedger>; sum: Ledger; revision: number }> {
+    const { store, committer, nodeId, now } = this.#deps;
+    const { entries, revision } = await store.range({ prefix: ledgerPrefix });
+    const ledgers = new Map(entries.map((entry) => [entry.key.slice(ledgerPrefix.length), toStoredLedger(entry)]));
+    this.#others = sumLedgers([...ledgers].filter(([owner]) => owner !== nodeId).map(([, { ledger }]) => ledger));
+    this.#readAt = now();
+    const own = ledgers.get(nodeId);
+    if (own !== undefined) committer.catchUp(own);
+    return { ledgers, sum: sumLedgers([this.#others, own?.ledger ?? emptyLedger]), revision };
   }
 
   /** Returns the current sum over all nodes. */
   async sum(): Promise<Ledger> {
-    const { ledgers } = await this.all();
-    return sumLedgers([...ledgers.values()].map((stored) => stored.ledger));
+    return (await this.all()).sum;
   }
 
   /** Rereads the other nodes' ledgers if they are too old for {@link queuedCount}. */
   async refresh(): Promise<void> {
-    if (Math.abs(this.#now() - this.#readAt) > maxCacheAgeMilliseconds) await this.all();
+    if (Math.abs(this.#deps.now() - this.#readAt) > maxCacheAgeMilliseconds) await this.all();
   }
 
   /** Returns the number of queued tasks, including those that this node is about to add. */
   queuedCount(): number {
     const { pending, scheduled } = this.#others.counts;
-    return (
-      pending + scheduled + this.#committer.projectedCount("pending") + this.#committer.projectedCount("scheduled")
-    );
-  }
-
-  #updateCache(ledgers: ReadonlyMap<string, StoredLedger>): void {
-    const others = [...ledgers].filter(([nodeId]) => ledgerKey(nodeId) !== this.#ownKey);
-    this.#others = sumLedgers(others.map(([, stored]) => stored.ledger));
-    this.#readAt = this.#now();
-    for (const [nodeId, stored] of ledgers) if (ledgerKey(nodeId) === this.#ownKey) this.#committer.catchUp(stored);
+    const { committer } = this.#deps;
+    return pending + scheduled + committer.projectedCount("pending") + committer.projectedCount("scheduled");
   }
 }
 

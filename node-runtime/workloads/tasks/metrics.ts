@@ -2,23 +2,13 @@
 import { taskMetrics } from "@quorumkit/schema";
 import type { TypedCounter, TypedHistogram, Metrics } from "../../metrics/metrics.ts";
 import { StoreError } from "../../store/errors.ts";
-import { keptRecords, type Ledger } from "./ledger.ts";
+import type { TaskComponents } from "./index.ts";
+import { keptRecords } from "./ledger.ts";
 import { taskStatuses, type TaskState } from "./task.ts";
 import type { Transition } from "./transitions.ts";
 
-/** Sources that the gauges read at scrape time. */
-interface TaskGauges {
-  readonly ledger: () => Promise<Ledger>;
-  readonly queueLimit: () => number;
-  readonly maintenance: () => Promise<boolean>;
-  readonly claimsWaiting: () => number;
-}
-
 export class TaskMetrics {
-  readonly #counters: Record<
-    "submitted" | "claimed" | "completed" | "attemptsFailed" | "expired" | "cancelled" | "retried",
-    TypedCounter<never>
-  >;
+  readonly #counters: Partial<Record<Transition["action"], TypedCounter<never>>>;
   readonly #rejected: TypedCounter<"reason">;
   readonly #failed: TypedCounter<"reason">;
   readonly #conflicts: TypedCounter<never>;
@@ -27,13 +17,13 @@ export class TaskMetrics {
 
   constructor(metrics: Metrics) {
     this.#counters = {
-      submitted: metrics.counter(taskMetrics.submitted),
-      claimed: metrics.counter(taskMetrics.claimed),
-      completed: metrics.counter(taskMetrics.completed),
-      attemptsFailed: metrics.counter(taskMetrics.attemptsFailed),
-      expired: metrics.counter(taskMetrics.expired),
-      cancelled: metrics.counter(taskMetrics.cancelled),
-      retried: metrics.counter(taskMetrics.retried),
+      submit: metrics.counter(taskMetrics.submitted),
+      claim: metrics.counter(taskMetrics.claimed),
+      complete: metrics.counter(taskMetrics.completed),
+      fail: metrics.counter(taskMetrics.attemptsFailed),
+      expire: metrics.counter(taskMetrics.expired),
+      cancel: metrics.counter(taskMetrics.cancelled),
+      retry: metrics.counter(taskMetrics.retried),
     };
     this.#rejected = metrics.counter(taskMetrics.rejected);
     this.#failed = metrics.counter(taskMetrics.failed);
@@ -48,17 +38,8 @@ export class TaskMetrics {
 
   /** Counts a transition that this node has committed. */
   observe(before: TaskState | null, { action, after }: Transition, now: number): void {
-    const counters = this.#counters;
-    if (action === "submit") counters.submitted.inc();
-    if (action === "claim") {
-      counters.claimed.inc();
-      this.#queueSeconds.observe(Math.max(0, now - after.task.queuedAt) / 1000);
-    }
-    if (action === "complete") counters.completed.inc();
-    if (action === "fail") counters.attemptsFailed.inc();
-    if (action === "expire") counters.expired.inc();
-    if (action === "cancel") counters.cancelled.inc();
-    if (action === "retry") counters.retried.inc();
+    this.#counters[action]?.inc();
+    if (action === "claim") this.#queueSeconds.observe(Math.max(0, now - after.task.queuedAt) / 1000);
     if (after.task.status === "failed") this.#failed.inc({ reason: after.task.error?.reason ?? "error" });
     if (before !== null && before.claim !== null && after.claim === null) {
       this.#runSeconds.observe({ outcome: action }, Math.max(0, now - before.claim.claimedAt) / 1000);
@@ -75,28 +56,28 @@ export class TaskMetrics {
 }
 
 /** Registers the gauges. While the store is down, they keep their last values and the other metrics are still served. */
-export function registerGauges(metrics: Metrics, sources: TaskGauges): void {
+export function registerGauges(metrics: Metrics, { ledgers, maintenance, dispatcher, settings }: TaskComponents): void {
   metrics.gauge(taskMetrics.tasks, (gauge) =>
     ignoreStoreErrors(async () => {
-      const { counts } = await sources.ledger();
+      const { counts } = await ledgers.sum();
       for (const status of taskStatuses) gauge.set({ status }, counts[status]);
     }),
   );
   metrics.gauge(taskMetrics.logEntries, (gauge) =>
     ignoreStoreErrors(async () => {
-      gauge.set(keptRecords((await sources.ledger()).log));
+      gauge.set(keptRecords((await ledgers.sum()).log));
     }),
   );
   metrics.gauge(taskMetrics.maintenance, (gauge) =>
     ignoreStoreErrors(async () => {
-      gauge.set((await sources.maintenance()) ? 1 : 0);
+      gauge.set((await maintenance.read()) === null ? 0 : 1);
     }),
   );
   metrics.gauge(taskMetrics.queueLimit, (gauge) => {
-    gauge.set(sources.queueLimit());
+    gauge.set(settings().maxQueued);
   });
   metrics.gauge(taskMetrics.claimsWaiting, (gauge) => {
-    gauge.set(sources.claimsWaiting());
+    gauge.set(dispatcher.waiting);
   });
 }
 

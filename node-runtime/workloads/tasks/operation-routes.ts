@@ -5,10 +5,12 @@ import { z } from "zod";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
+import { checkTasks, describeActivity } from "./health.ts";
+import type { TaskComponents } from "./index.ts";
 import type { MaintenanceState } from "./maintenance.ts";
-import { excessRecords, type OperationsQuery } from "./operations-log.ts";
+import { excessRecords } from "./operations-log.ts";
 import { getAllowedTypes } from "./allowed-types.ts";
-import { getActor, claimResponse, pageQuery, reasonBody, type TaskRouteDeps, time } from "./route-common.ts";
+import { getActor, claimResponse, pageQuery, reasonBody, time } from "./route-common.ts";
 import { actions, operationBody, formatTime, taskStatuses } from "./task.ts";
 
 export const maintenanceResponse = z.object({
@@ -56,7 +58,7 @@ export const operationsResponse = z.object({
 });
 
 /** @param base `/api/v1` or `/api` */
-export function operationRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
+export function operationRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { maintenance, operations } = deps;
   const tags = ["maintenance"];
@@ -110,7 +112,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
       },
     },
     async (request, reply) => {
-      const page = await operations.read(request.query as OperationsQuery);
+      const page = await operations.read(request.query);
       const allowedTypes = getAllowedTypes(request);
       const shown =
         allowedTypes.length === 0
@@ -160,7 +162,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
           "this route shows tasks of every type, but the credential is restricted to some types; list tasks instead",
         );
       }
-      const [checks, activity] = await Promise.all([deps.health(), deps.activity()]);
+      const [checks, activity] = await Promise.all([checkTasks(deps), describeActivity(deps)]);
       return sendJson(reply, { ...summarize(checks), ...activity });
     },
   );
@@ -177,7 +179,7 @@ function summarize(checks: readonly HealthCheck[]): Record<string, unknown> {
 
 async function sendMaintenance(
   reply: FastifyReply,
-  { ledgers }: TaskRouteDeps,
+  { ledgers }: TaskComponents,
   state: MaintenanceState | null,
 ): Promise<FastifyReply> {
   const { counts } = await ledgers.sum();

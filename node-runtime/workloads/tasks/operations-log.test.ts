@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { PageQuery } from "./route-common.ts";
 import { createNode, openTestStore } from "./testing/nodes.ts";
 import type { TasksWorkload } from "./index.ts";
-import type { Operation, OperationsQuery } from "./operations-log.ts";
+import type { Operation } from "./operations-log.ts";
 
 async function readPages(
   tasks: TasksWorkload,
-  order: OperationsQuery["order"],
+  order: PageQuery["order"],
   limit: number,
   from?: string,
 ): Promise<{ operations: Operation[]; cursor: string | null }> {

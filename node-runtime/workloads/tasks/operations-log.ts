@@ -4,7 +4,9 @@
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
-import type { ChangeOperation, Committer } from "./committer.ts";
+import type { PageQuery } from "./route-common.ts";
+import type { TaskContext } from "./context.ts";
+import type { ChangeOperation } from "./committer.ts";
 import { followUpRead, readKeysByRange } from "./follow-up-reads.ts";
 import { ledgerKey, logPrefix } from "./layout.ts";
 import {
@@ -17,7 +19,6 @@ import {
   type LogRecord,
   readChunk,
   type StoredLedger,
-  sumLedgers,
 } from "./ledger.ts";
 
 /** A record with its position in the log. */
@@ -35,13 +36,6 @@ interface OperationsPage {
    * descending.
    */
   readonly nextCursor: string | null;
-}
-
-export interface OperationsQuery {
-  readonly limit: number;
-  readonly order: "ascending" | "descending";
-  /** The `nextCursor` of a previous page in the same order, or undefined for the first page. */
-  readonly cursor?: string;
 }
 
 /** Ascending: the first position to include. Descending: the first position to exclude. */
@@ -63,10 +57,10 @@ export class OperationsLog {
   }
 
   /** @throws ApiProblem `revision-compacted` if records after the cursor have been trimmed */
-  async read(query: OperationsQuery): Promise<OperationsPage> {
-    const { ledgers, revision } = await this.#ledgers.all();
+  async read(query: PageQuery): Promise<OperationsPage> {
+    const { ledgers, sum, revision } = await this.#ledgers.all();
     const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
-    const { trimmedThrough } = sumLedgers([...ledgers.values()].map((stored) => stored.ledger)).log;
+    const { trimmedThrough } = sum.log;
     if (query.order === "ascending" && cursor !== undefined && cursor.revision <= trimmedThrough) {
       throw new ApiProblem(
         "revision-compacted",
@@ -93,11 +87,7 @@ export class OperationsLog {
   }
 
   /** Lists the chunks that may contain the page, and possibly more. Each chunk has at least one record. */
-  async #chunks(
-    nodeIds: readonly string[],
-    cursor: LogCursor | undefined,
-    query: OperationsQuery,
-  ): Promise<LogChunk[]> {
+  async #chunks(nodeIds: readonly string[], cursor: LogCursor | undefined, query: PageQuery): Promise<LogChunk[]> {
     const limit = query.limit + 1;
     const found = await Promise.all(
       nodeIds.map(async (nodeId) => {
@@ -158,7 +148,7 @@ function selectRecords(chunk: LogChunk, value: string, cursor: LogCursor | undef
   return ascending ? wanted : wanted.reverse();
 }
 
-function toPage(found: readonly Operation[], query: OperationsQuery, revision: number): OperationsPage {
+function toPage(found: readonly Operation[], query: PageQuery, revision: number): OperationsPage {
   const operations = found.slice(0, query.limit);
   const last = operations.at(-1);
   if (query.order === "descending") {
@@ -203,16 +193,10 @@ export function excessRecords({ log }: Ledger, maximum: number): number {
 }
 
 export class LogTrimmer {
-  readonly #store: Store;
-  readonly #nodeId: string;
-  readonly #committer: Committer;
-  readonly #ledgers: LedgerReader;
+  readonly #deps: TaskContext;
 
-  constructor(deps: { store: Store; nodeId: string; committer: Committer; ledgers: LedgerReader }) {
-    this.#store = deps.store;
-    this.#nodeId = deps.nodeId;
-    this.#committer = deps.committer;
-    this.#ledgers = deps.ledgers;
+  constructor(deps: TaskContext) {
+    this.#deps = deps;
   }
 
   /**
@@ -220,15 +204,15 @@ export class LogTrimmer {
    * @returns whether more can be trimmed immediately
    */
   async trim(maximum: number): Promise<boolean> {
-    const { ledgers } = await this.#ledgers.all();
-    const excess = excessRecords(sumLedgers([...ledgers.values()].map((stored) => stored.ledger)), maximum);
+    const { ledgers, sum } = await this.#deps.ledgers.all();
+    const excess = excessRecords(sum, maximum);
     if (excess <= 0) return false;
     const trimPoints = await this.#plan(ledgers, excess);
     const applied = await Promise.all(trimPoints.map((trimPoint) => this.#apply(trimPoint, ledgers)));
     if (trimPoints.length === 0 || applied.includes(false)) return false;
     return (
       excess >
-      trimPoints.reduce((sum, trimPoint) => sum + trimPoint.firstKept - getFirstKept(ledgers, trimPoint.nodeId), 0)
+      trimPoints.reduce((total, trimPoint) => total + trimPoint.firstKept - getFirstKept(ledgers, trimPoint.nodeId), 0)
     );
   }
 
@@ -237,7 +221,7 @@ export class LogTrimmer {
     const chunks: (LogChunk & { next: number })[] = [];
     let horizon = Number.POSITIVE_INFINITY;
     for (const [nodeId, { ledger }] of ledgers) {
-      const { entries, more } = await this.#store.range({
+      const { entries, more } = await this.#deps.store.range({
         prefix: logPrefix(nodeId),
         keysOnly: true,
         limit,
@@ -271,14 +255,15 @@ export class LogTrimmer {
       end: chunkBound(trimPoint.nodeId, trimPoint.trimmedThrough),
     };
     const trimLedger = (ledger: Ledger): Ledger => ({ ...ledger, log: trimLog(ledger, trimPoint) });
-    if (trimPoint.nodeId === this.#nodeId) {
-      return (await this.#committer.commit({ guards: [], operations: [drop], records: [], updateLedger: trimLedger }))
-        .committed;
+    if (trimPoint.nodeId === this.#deps.nodeId) {
+      return (
+        await this.#deps.committer.commit({ guards: [], operations: [drop], records: [], updateLedger: trimLedger })
+      ).committed;
     }
     const stored = ledgers.get(trimPoint.nodeId);
     if (stored === undefined) return false;
     const key = ledgerKey(trimPoint.nodeId);
-    const { succeeded } = await this.#store.txn({
+    const { succeeded } = await this.#deps.store.txn({
       compare: [{ key, target: "modRevision", operator: "=", value: stored.revision }],
       then: [drop, { operation: "put", key, value: JSON.stringify(trimLedger(stored.ledger)) }],
     });

@@ -1,30 +1,8 @@
-/** Dependencies and schemas shared by the workload's routes. */
+/** Schemas and helpers shared by the workload's routes. */
 import type { FastifyRequest } from "fastify";
 import { z } from "zod";
-import type { HealthCheck } from "../../common/health-check.ts";
 import type { JsonText } from "../../common/json-text.ts";
-import type { ClaimDispatcher } from "./claim-dispatcher.ts";
-import type { LedgerReader } from "./ledger.ts";
-import type { MaintenanceMode } from "./maintenance.ts";
-import type { LogTrimmer, OperationsLog } from "./operations-log.ts";
-import type { TaskSettings } from "./settings.ts";
-import type { TaskReader } from "./task-reader.ts";
-import type { TaskService } from "./task-service.ts";
 import { identifierPattern, taskStatuses } from "./task.ts";
-
-export interface TaskRouteDeps {
-  service: TaskService;
-  dispatcher: ClaimDispatcher;
-  reader: TaskReader;
-  ledgers: LedgerReader;
-  maintenance: MaintenanceMode;
-  operations: OperationsLog;
-  trimmer: LogTrimmer;
-  settings: () => TaskSettings;
-  now: () => number;
-  health: () => Promise<HealthCheck[]>;
-  activity: () => Promise<Record<string, unknown>>;
-}
 
 /** Identifies the caller for the operations log: by name, or by address if unauthenticated. */
 export function getActor({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">): string {
@@ -50,6 +28,8 @@ export const pageQuery = z.strictObject({
   cursor: z.string().max(512).describe("`next_cursor` of the previous page").optional(),
   order: z.enum(["ascending", "descending"]).default("ascending"),
 });
+
+export type PageQuery = z.output<typeof pageQuery>;
 
 export const reason = z.string().max(1_000).describe("A human-readable reason");
 

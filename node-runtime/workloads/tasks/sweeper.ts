@@ -3,8 +3,7 @@
  * due, but checks at least once per sweep interval to pick up work that other nodes left behind. Any number of nodes may
  * sweep: every change is fenced, and work that another node has done is skipped.
  */
-import type { Logger } from "pino";
-import type { Store } from "../../store/store.ts";
+import type { TaskContext } from "./context.ts";
 import {
   claimKey,
   dueEnd,
@@ -18,13 +17,10 @@ import {
   stateChanges,
   parseDueKeyTime,
 } from "./layout.ts";
-import type { Ledger, LedgerReader } from "./ledger.ts";
+import type { Ledger } from "./ledger.ts";
 import { excessRecords, type LogTrimmer } from "./operations-log.ts";
-import type { TaskSettings } from "./settings.ts";
-import { type Claim, finalStatuses, isFinal, type FinalStatus } from "./task.ts";
-import type { TaskReader } from "./task-reader.ts";
-import type { Committer } from "./committer.ts";
-import { fence, type TransitionWriter } from "./transition-writer.ts";
+import { type Claim, finalStatuses, isFinal } from "./task.ts";
+import { fence } from "./transition-writer.ts";
 import { due, expire, extendClaim, passDeadline, type Transition } from "./transitions.ts";
 import type { UptimeTracker } from "./uptime.ts";
 
@@ -34,19 +30,9 @@ const keysPerStep = 64;
 /** Minimum time between two sweeps. */
 const minIntervalMilliseconds = 20;
 
-interface SweeperDeps {
-  store: Store;
-  reader: TaskReader;
-  writer: TransitionWriter;
-  committer: Committer;
-  ledgers: LedgerReader;
+interface SweeperDeps extends TaskContext {
   trimmer: LogTrimmer;
-  uptime: Pick<UptimeTracker, "remainingGrace">;
-  settings: () => TaskSettings;
-  now: () => number;
-  /** Whether this host's clock is out of sync with the cluster, or its region is not the primary. */
-  outOfStep: () => boolean;
-  log: Logger;
+  uptime: UptimeTracker;
 }
 
 export class Sweeper {
@@ -186,7 +172,7 @@ export class Sweeper {
 
   /** Returns how long after the time in its key an item is due. */
   #getDueDelay(kind: DueKind): number {
-    return isFinalKind(kind) ? this.#deps.settings().retention.finishedTasks : 0;
+    return isFinal(kind) ? this.#deps.settings().retention.finishedTasks : 0;
   }
 
   /** @returns whether this node processed the key */
@@ -196,7 +182,7 @@ export class Sweeper {
     if (kind === "expiry" && (located === null || !indexEntries(located).has(key)))
       return this.#removeOrphan(key, located);
     if (located === null) return false;
-    if (isFinalKind(kind)) return located.task.status === kind && (await writer.remove(located, "coordinator"));
+    if (isFinal(kind)) return located.task.status === kind && (await writer.remove(located, "coordinator"));
     const now = this.#deps.now();
     if (kind === "expiry" && located.claim !== null) {
       const claim = extendClaim(located.task, located.claim, now + uptime.remainingGrace(located.claim.heartbeatAt));
@@ -258,10 +244,6 @@ export class Sweeper {
     );
     return excess > limit && removed.includes(true);
   }
-}
-
-function isFinalKind(kind: DueKind): kind is FinalStatus {
-  return (finalStatuses as readonly string[]).includes(kind);
 }
 
 function dueTransition(kind: "expiry" | "retry" | "deadline", located: LocatedTask, now: number): Transition | null {

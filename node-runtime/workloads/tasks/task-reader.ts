@@ -3,6 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { jsonNull } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Entry, ReadOptions, Store } from "../../store/store.ts";
+import type { PageQuery } from "./route-common.ts";
 import { followUpRead, readKeysByRange } from "./follow-up-reads.ts";
 import {
   claimKey,
@@ -18,14 +19,11 @@ import {
 } from "./layout.ts";
 import type { TaskStatus } from "./task.ts";
 
-export interface TaskQuery {
+interface TaskQuery extends PageQuery {
   /** Undefined means all tasks. */
-  readonly status?: TaskStatus;
+  readonly status?: TaskStatus | undefined;
   /** Empty or undefined means all types. */
   readonly types?: readonly string[];
-  readonly limit: number;
-  readonly order: "ascending" | "descending";
-  readonly cursor?: string;
 }
 
 interface TaskPage {

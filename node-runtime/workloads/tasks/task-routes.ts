@@ -5,6 +5,7 @@ import { z } from "zod";
 import { buildJsonArray, buildJsonObject } from "../../common/json-text.ts";
 import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
+import type { TaskComponents } from "./index.ts";
 import {
   getActor,
   json,
@@ -12,7 +13,6 @@ import {
   pageQuery,
   reason,
   reasonBody,
-  type TaskRouteDeps,
   taskResponse,
   taskParams,
   time,
@@ -21,9 +21,7 @@ import {
 import { statsBody } from "./health.ts";
 import { idempotencyHeaders, withIdempotencyHeader } from "./idempotency-key.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
-import type { SubmissionBody } from "./task-service.ts";
 import { actions, taskBody, taskStatuses } from "./task.ts";
-import type { TaskQuery } from "./task-reader.ts";
 
 const submitBody = z.strictObject({
   type: typeName,
@@ -55,6 +53,8 @@ const submitBody = z.strictObject({
     .describe("A repeated submission with the same key returns the same task, as long as the task is retained"),
 });
 
+export type SubmissionBody = z.output<typeof submitBody>;
+
 const listQuery = z.strictObject({
   status: z.enum(taskStatuses).optional(),
   type: typeName.optional(),
@@ -80,7 +80,7 @@ const submitAccess = { permission: "tasks:submit" };
 const readAccess = { permission: "tasks:read" };
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
-export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
+export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { service, reader } = deps;
   app.post(
@@ -99,7 +99,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
     },
     async (request, reply) => {
       resolveRequestedTypes(request, [request.body.type]);
-      const body = withIdempotencyHeader(request.body as SubmissionBody, request.headers);
+      const body = withIdempotencyHeader(request.body, request.headers);
       const { located, created } = await service.submit(body, getActor(request));
       void reply.code(created ? 201 : 200).header("location", `${base}/${located.task.id}`);
       return sendJson(reply, taskBody(located, true));
@@ -121,7 +121,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRout
     async (request, reply) => {
       const { type, ...query } = request.query;
       const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
-      const { tasks, nextCursor } = await reader.list({ ...query, types } as TaskQuery);
+      const { tasks, nextCursor } = await reader.list({ ...query, types });
       const listed = buildJsonArray(tasks.map((located) => taskBody(located, false)));
       return sendJson(reply, buildJsonObject({ next_cursor: nextCursor }, { tasks: listed }));
     },

@@ -2,34 +2,17 @@
 import { checksumOf } from "@quorumkit/schema";
 import { compactJson, comparableJson, jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { Store } from "../../store/store.ts";
-import type { Committer } from "./committer.ts";
+import type { SubmissionBody } from "./task-routes.ts";
+import type { TaskContext } from "./context.ts";
 import { claimKey, idempotencyKey, type LocatedTask, maintenanceKey, putClaim } from "./layout.ts";
-import type { LedgerReader } from "./ledger.ts";
-import { type MaintenanceMode, maintenanceProblem, notInMaintenance } from "./maintenance.ts";
-import type { TaskMetrics } from "./metrics.ts";
+import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
 import type { TaskSettings } from "./settings.ts";
-import type { TaskReader } from "./task-reader.ts";
 import { createIdGenerator } from "./task.ts";
-import type { TransitionWriter } from "./transition-writer.ts";
 import * as transitions from "./transitions.ts";
 import type { Submission, Transition } from "./transitions.ts";
 import { taskProblem } from "./problems.ts";
 
 // Parses and validates a client's submission and fills in the defaults. Pure.
-
-/** The body of a submission, already validated against the route's schema. */
-export interface SubmissionBody {
-  readonly type: string;
-  readonly payload?: JsonText;
-  readonly priority?: number;
-  readonly labels?: Readonly<Record<string, string>>;
-  /** RFC 3339. Null means no deadline, even if the config has a default. */
-  readonly deadline?: string | null;
-  readonly timeout_seconds?: number | null;
-  readonly max_attempts?: number;
-  readonly idempotency_key?: string;
-}
 
 /** @throws ApiProblem `invalid-request`, `body-too-large` */
 function parseSubmission(body: SubmissionBody, settings: TaskSettings, now: number): Submission {
@@ -105,18 +88,6 @@ function createInvalidRequestError(detail: string): ApiProblem {
   return new ApiProblem("invalid-request", detail);
 }
 
-interface TaskServiceDeps {
-  store: Store;
-  reader: TaskReader;
-  writer: TransitionWriter;
-  committer: Committer;
-  ledgers: LedgerReader;
-  maintenance: MaintenanceMode;
-  metrics: TaskMetrics;
-  settings: () => TaskSettings;
-  now: () => number;
-}
-
 /** Attempts before a change that keeps conflicting with other writers fails. */
 const maxAttemptsOnConflict = 4;
 
@@ -124,10 +95,10 @@ const maxAttemptsOnConflict = 4;
 const envelopeBytes = 16 * 1024;
 
 export class TaskService {
-  readonly #deps: TaskServiceDeps;
+  readonly #deps: TaskContext;
   readonly #nextId: () => string;
 
-  constructor(deps: TaskServiceDeps) {
+  constructor(deps: TaskContext) {
     this.#deps = deps;
     this.#nextId = createIdGenerator(deps.now);
   }
@@ -194,11 +165,7 @@ export class TaskService {
   }
 
   /** Ends an attempt without a result. The task is either retried later or marked as failed. */
-  fail(
-    id: string,
-    token: number,
-    failure: { readonly message: string; readonly details: JsonText; readonly retryable: boolean },
-  ): Promise<LocatedTask> {
+  fail(id: string, token: number, failure: transitions.Failure): Promise<LocatedTask> {
     const { settings, now } = this.#deps;
     const details = fitToLimit("error", failure.details, maximumDetailBytes);
     return this.#change(id, (located) => [

@@ -1,7 +1,7 @@
 /** Types for tasks and claims. Times are milliseconds since the epoch, and durations are milliseconds. */
 import { randomUUID } from "node:crypto";
 import { jsonNull, type JsonText, buildJsonObject } from "../../common/json-text.ts";
-import type { LocatedTask } from "./layout.ts";
+import type { DueKind, LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
 
 /** `scheduled` waits for the next attempt. The last three are final, although a task can be retried manually. */
@@ -102,7 +102,7 @@ export interface TaskState {
   readonly claim: Claim | null;
 }
 
-export function isFinal(status: TaskStatus): status is FinalStatus {
+export function isFinal(status: TaskStatus | DueKind): status is FinalStatus {
   return status === "completed" || status === "failed" || status === "cancelled";
 }
 

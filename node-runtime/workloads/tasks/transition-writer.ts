@@ -1,8 +1,8 @@
 /** Commits transitions: the task, its indexes, its claim, its log record and the counts, all in one fenced transaction. */
-import type { CommitOutcome, Committer, Guard } from "./committer.ts";
+import type { TaskContext } from "./context.ts";
+import type { CommitOutcome, Guard } from "./committer.ts";
 import { claimKey, type LocatedTask, stateChanges, taskKey } from "./layout.ts";
 import type { LogRecord } from "./ledger.ts";
-import type { TaskMetrics } from "./metrics.ts";
 import type { Transition } from "./transitions.ts";
 
 type WriteOutcome =
@@ -15,37 +15,30 @@ interface WriteOptions {
   readonly guards?: readonly Guard[];
 }
 
-export class TransitionWriter {
-  readonly #committer: Committer;
-  readonly #metrics: TaskMetrics;
-  readonly #now: () => number;
-  readonly #onCommit: (located: LocatedTask) => void;
+interface TransitionWriterDeps extends Pick<TaskContext, "committer" | "metrics" | "now"> {
+  /** Called for every changed task. */
+  onCommit: (located: LocatedTask) => void;
+}
 
-  constructor(deps: {
-    committer: Committer;
-    metrics: TaskMetrics;
-    now: () => number;
-    /** Called for every changed task. */
-    onCommit: (located: LocatedTask) => void;
-  }) {
-    this.#committer = deps.committer;
-    this.#metrics = deps.metrics;
-    this.#now = deps.now;
-    this.#onCommit = deps.onCommit;
+export class TransitionWriter {
+  readonly #deps: TransitionWriterDeps;
+
+  constructor(deps: TransitionWriterDeps) {
+    this.#deps = deps;
   }
 
   /** @param before the task as it was read, or null if the transition creates it */
   async write(before: LocatedTask | null, transition: Transition, options: WriteOptions): Promise<WriteOutcome> {
-    const at = this.#now();
-    const outcome = await this.#committer.commit({
+    const at = this.#deps.now();
+    const outcome = await this.#deps.committer.commit({
       guards: [...fence(before), ...(options.guards ?? [])],
       operations: stateChanges(before, transition.after),
       records: [toLogRecord(before, transition, options.actor, at)],
     });
     if (!outcome.committed) return outcome;
-    this.#metrics.observe(before, transition, at);
+    this.#deps.metrics.observe(before, transition, at);
     const located = locatedAfter(before, transition, outcome.revision);
-    this.#onCommit(located);
+    this.#deps.onCommit(located);
     return { committed: true, located };
   }
 
@@ -56,7 +49,7 @@ export class TransitionWriter {
   async remove(before: LocatedTask, actor: string): Promise<boolean> {
     const { task } = before;
     const record: LogRecord = {
-      at: this.#now(),
+      at: this.#deps.now(),
       actor,
       action: "remove",
       taskId: task.id,
@@ -65,7 +58,7 @@ export class TransitionWriter {
       to: null,
     };
     const operations = stateChanges(before, null);
-    return (await this.#committer.commit({ guards: fence(before), operations, records: [record] })).committed;
+    return (await this.#deps.committer.commit({ guards: fence(before), operations, records: [record] })).committed;
   }
 }
 

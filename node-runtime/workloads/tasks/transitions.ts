@@ -30,16 +30,13 @@ export interface Transition {
 }
 
 /** A client's submission with all defaults filled in. */
-export interface Submission {
-  readonly type: string;
-  readonly priority: number;
-  readonly payload: JsonText;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly idempotency: Task["idempotency"];
-  readonly deadline: number | null;
-  readonly timeout: number | null;
-  readonly maxAttempts: number;
-}
+export type Submission = Pick<
+  Task,
+  "type" | "priority" | "payload" | "labels" | "idempotency" | "deadline" | "timeout" | "maxAttempts"
+>;
+
+/** A failed attempt, as its worker reports it. */
+export type Failure = Omit<TaskError, "reason"> & { readonly retryable: boolean };
 
 export function submit(id: string, submission: Submission, now: number): Transition {
   const task: Task = {
@@ -105,7 +102,7 @@ export function complete(state: TaskState, token: number, result: JsonText, now:
 export function fail(
   state: TaskState,
   token: number,
-  failure: { readonly message: string; readonly details: JsonText; readonly retryable: boolean },
+  failure: Failure,
   retry: RetrySettings,
   now: number,
 ): Transition | null {

@@ -4,19 +4,8 @@
  * but not early.
  */
 import { Loop } from "../../common/loop.ts";
-import type { Store } from "../../store/store.ts";
-import type { Committer } from "./committer.ts";
+import type { TaskContext } from "./context.ts";
 import { maintenanceKey } from "./layout.ts";
-import type { TaskSettings } from "./settings.ts";
-
-interface UptimeTrackerDeps {
-  store: Pick<Store, "get" | "status">;
-  committer: Pick<Committer, "inFlight">;
-  settings: () => Pick<TaskSettings, "heartbeatTimeout">;
-  now: () => number;
-  term: () => number;
-  outOfStep: () => boolean;
-}
 
 /** The end of an outage, and the value of the uptime counter at that moment. */
 interface Recovery {
@@ -28,7 +17,7 @@ const maximumProbeInterval = 1_000;
 const probesPerTimeout = 8;
 
 export class UptimeTracker {
-  readonly #deps: UptimeTrackerDeps;
+  readonly #deps: TaskContext;
   #loop: Loop | undefined;
   /** Milliseconds for which the cluster was seen to accept writes. */
   #uptime = 0;
@@ -37,7 +26,7 @@ export class UptimeTracker {
   /** Undefined until tracking starts. */
   #lastProbe: { readonly at: number; readonly term: number } | "failed" | undefined;
 
-  constructor(deps: UptimeTrackerDeps) {
+  constructor(deps: TaskContext) {
     this.#deps = deps;
   }
 

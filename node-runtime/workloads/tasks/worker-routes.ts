@@ -5,7 +5,8 @@ import { z } from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
-import { claimResponse, json, type TaskRouteDeps, taskResponse, taskParams, typeName } from "./route-common.ts";
+import type { TaskComponents } from "./index.ts";
+import { claimResponse, json, taskResponse, taskParams, typeName } from "./route-common.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
 import { claimBody, taskBody } from "./task.ts";
 
@@ -45,7 +46,7 @@ const heldClaim = { permission, rateLimit: "exempt" } as const;
 const fenced = "Responds with 409 `fencing-token-stale` if the claim has ended or another claim holds the task.";
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
-export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
+export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { service, dispatcher, settings } = deps;
   app.post(
