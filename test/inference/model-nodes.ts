@@ -9,7 +9,7 @@ import { Metrics } from "../../node-runtime/metrics/metrics.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { getAddress, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/testing/peers.ts";
 import type { Store } from "../../node-runtime/store/store.ts";
-import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
+import { ClusterFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
 import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/health-checks.ts";
 import { BackendClient } from "../../node-runtime/workloads/inference/proxy/backend-client.ts";
 import { createModelManager, type ModelManager } from "../../node-runtime/workloads/inference/models/index.ts";
@@ -20,7 +20,7 @@ import { startOllama, type RunningOllama } from "../support/ollama/ollama.ts";
 export interface ModelNode {
   nodeId: string;
   ollama: RunningOllama;
-  fleet: LiveFleet;
+  fleet: ClusterFleet;
   keeping: ModelManager;
   changes: ModelRecords;
   metrics: Metrics;
@@ -127,7 +127,7 @@ export { openTestStore } from "../../node-runtime/workloads/tasks/testing/nodes.
 
 /** Waits until the fleet satisfies a condition. */
 export function waitForFleet(
-  fleet: LiveFleet,
+  fleet: ClusterFleet,
   condition: () => boolean,
   what: string,
   timeout = 30_000,

@@ -2,24 +2,19 @@
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { ProcessState } from "../../process/supervisor.ts";
 import { listCpuFallbacks } from "./fleet/gpu.ts";
-import type { RecentStats } from "./stats.ts";
-import type { Backend, Fleet, Scheduler } from "./types.ts";
+import type { RequestStats } from "./stats.ts";
+import type { Backend, InferenceContext, Scheduler } from "./types.ts";
 
-export interface InferenceHealthDeps {
-  nodeId: string;
-  fleet: Pick<Fleet, "list" | "models">;
-  scheduler: Pick<Scheduler, "queued">;
-  queueLimit: () => number;
-  stats: () => RecentStats;
-  /** Undefined if the node does not manage a model server. */
-  modelServer: () => ProcessState | undefined;
+interface InferenceHealthDeps extends InferenceContext {
+  scheduler: Scheduler;
+  figures: RequestStats;
 }
 
 /** Fraction of the queue limit at which the queue is reported as degraded. */
 const queueWarningRatio = 0.9;
 
 /** The node can serve while any model server in the cluster is up, even if its own is down. */
-export function checkInference({ nodeId, fleet, scheduler, queueLimit }: InferenceHealthDeps): HealthCheck[] {
+export function checkInference({ nodeId, fleet, scheduler, settings }: InferenceHealthDeps): HealthCheck[] {
   const backends = fleet.list();
   const healthy = backends.filter((backend) => backend.healthy && backend.breaker === "closed");
   const localBackends = backends.filter((backend) => backend.local);
@@ -38,7 +33,7 @@ export function checkInference({ nodeId, fleet, scheduler, queueLimit }: Inferen
           details: { backends: localBackends.length, down: down.length },
         },
     ...checkGpus(localBackends.filter(({ gpu }) => gpu === true)),
-    checkQueue(scheduler.queued, queueLimit()),
+    checkQueue(scheduler.queued, settings().queue.maxLength),
   ];
 }
 
@@ -68,14 +63,8 @@ function checkQueue(queued: number, limit: number): HealthCheck {
   return { name: "inference_queue", status: "degraded", reason, details };
 }
 
-export function describeInference({
-  fleet,
-  scheduler,
-  stats,
-  modelServer,
-}: InferenceHealthDeps): Record<string, unknown> {
-  const { requestsPerSecond, tokensPerSecond } = stats();
-  const server = modelServer();
+export function describeInference({ fleet, scheduler, figures, engine }: InferenceHealthDeps): Record<string, unknown> {
+  const { requestsPerSecond, tokensPerSecond } = figures.read();
   return {
     inference: {
       queued: scheduler.queued,
@@ -83,7 +72,7 @@ export function describeInference({
       requests_per_second: requestsPerSecond,
       tokens_per_second: tokensPerSecond,
       models: fleet.models().length,
-      ...(server === undefined ? {} : { model_server: describeProcess(server) }),
+      ...(engine === undefined ? {} : { model_server: describeProcess(engine.state) }),
     },
   };
 }

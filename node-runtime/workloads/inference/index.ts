@@ -9,7 +9,7 @@ import { ModelDiscovery } from "./fleet/discovery.ts";
 import { jsonFetcher } from "./fleet/health-checks.ts";
 import { GpuHistory } from "./fleet/gpu.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
-import { checkInference, describeInference, type InferenceHealthDeps } from "./health.ts";
+import { checkInference, describeInference } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
 import { createModelManager } from "./models/index.ts";
 import { ModelRecords } from "./models/records.ts";
@@ -22,22 +22,18 @@ import { inferenceSettings, getNodeUrl } from "./settings.ts";
 import { UsageLedger } from "./usage/ledger.ts";
 import { usageRoute } from "./usage/route.ts";
 
-export function createInferenceWorkload(context: WorkloadContext): Workload {
-  const { nodeId, config, store, metrics, log, peers, quotas, now, p2p, engine: modelServer } = context;
+export function createInferenceWorkload(node: WorkloadContext): Workload {
+  const { nodeId, config, metrics, log, peers, now, engine: modelServer } = node;
   const dataDirectory = config().storage.dataDir;
   const settings = liveSettings(config, inferenceSettings);
   const client = new BackendClient(peers, (url) => settings().backendKeys.get(url), config().network);
   const gpuHistory = new GpuHistory(dataDirectory, log);
-  const records = new ModelRecords({ store, log, now });
+  const records = new ModelRecords(node);
   const fleet = new ClusterFleet({
+    ...node,
     gpuHistory,
-    nodeId,
     settings,
-    store,
     records,
-    metrics,
-    log,
-    now,
     nodeUrl: () => getNodeUrl(config()),
     fetchJson: jsonFetcher(client),
     probeThroughNode: (backend, signal) => pingBackend(client, backend, signal),
@@ -45,40 +41,22 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   fleet.onChange(() => {
     client.retain(fleet.list());
   });
-  const discovery = new ModelDiscovery({ fleet, client });
-  const scheduler = new RequestScheduler({ fleet, settings, metrics, now });
+  const context = { ...node, settings, client, records, fleet };
+  const discovery = new ModelDiscovery(context);
+  const scheduler = new RequestScheduler(context);
   const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics);
   const figures = new RequestStats(now);
   trackRequests(figures, requests);
-  const models = createModelManager({
-    nodeId,
-    dataDirectory,
-    settings,
-    fleet,
-    store,
-    records,
-    client,
-    p2p,
-    metrics,
-    log,
-    now,
-    p2pEnabled: () => peers !== undefined && p2pRuns(config()),
-  });
-  const usage = new UsageLedger({ nodeId, store, quotas, log, now });
+  const p2pEnabled = (): boolean => peers !== undefined && p2pRuns(config());
+  const models = createModelManager({ ...context, dataDirectory, p2pEnabled });
+  const usage = new UsageLedger(context);
+  const components = { ...context, scheduler, figures, models, usage };
   const restarted = registerServerMetrics(metrics);
   modelServer?.subscribe(({ phase }, previous) => {
     if (phase === "starting" && previous.phase === "backing-off") restarted();
     if (phase === "running") void fleet.refresh(localBackend);
   });
   let unsubscribe: (() => void) | undefined;
-  const health: InferenceHealthDeps = {
-    nodeId,
-    fleet,
-    scheduler,
-    queueLimit: () => settings().queue.maxLength,
-    stats: () => figures.read(),
-    modelServer: () => modelServer?.state,
-  };
   return {
     name: "inference",
     start: async () => {
@@ -87,9 +65,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       await fleet.start();
       models.start();
       usage.start();
-      unsubscribe = context.onConfig(() => {
-        models.wake();
-      });
+      unsubscribe = context.onConfig(models.wake);
     },
     stop: async () => {
       unsubscribe?.();
@@ -100,33 +76,17 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
       await client.close();
     },
     routes: (app: FastifyInstance) => {
-      inferenceRoutes(app, {
-        fleet,
-        scheduler,
-        figures,
-        aliases: () => settings().aliases,
-        wantedCopies: (model) => models.wanted().get(model) ?? 0,
-        findObstacle: models.findObstacle,
-      });
+      inferenceRoutes(app, components);
       models.routes(app);
       discovery.routes(app);
-      usageRoute(app, { usage, quotas, apiKeys: context.apiKeys, now });
+      usageRoute(app, components);
       registerInferenceApi(app, {
-        nodeId,
-        scheduler,
-        fleet,
-        settings,
+        ...components,
         metrics: requests,
-        quotas,
-        usage,
-        client,
-        log,
-        now,
         refreshModels: discovery.refresh,
         maxBlobBytes: () => parseSize(config().storage.maxSize),
         acquireSlot: (name, runner) => fleet.acquireSlot(name, runner),
         onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
-        records,
         locks: models.locks,
         announce: () => fleet.announce(),
       });
@@ -140,7 +100,7 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
         isUnresponsive: () => fleet.find(`${nodeId}/${localBackend}`)?.healthy === false,
       },
     ],
-    health: () => Promise.resolve(checkInference(health)),
-    activity: () => Promise.resolve(describeInference(health)),
+    health: () => Promise.resolve(checkInference(components)),
+    activity: () => Promise.resolve(describeInference(components)),
   };
 }

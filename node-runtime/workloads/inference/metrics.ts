@@ -8,7 +8,7 @@ import type {
   LabelOf,
   Metrics,
 } from "../../metrics/metrics.ts";
-import type { LiveFleet } from "./fleet/fleet.ts";
+import type { ClusterFleet } from "./fleet/fleet.ts";
 import { getCpuRatio } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import type { Backend } from "./types.ts";
@@ -21,7 +21,7 @@ const breakerValues = { closed: 0, "half-open": 0.5, open: 1 } as const;
  */
 export function registerFleetMetrics(
   metrics: Metrics,
-  fleet: Pick<LiveFleet, "list" | "served">,
+  fleet: Pick<ClusterFleet, "list" | "served">,
 ): (models: readonly string[]) => void {
   const modelLabel = (model: string): string => fleet.served(model)?.name ?? model;
   const backendGauges = {

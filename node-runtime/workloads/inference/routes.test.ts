@@ -28,8 +28,8 @@ async function createApp(test: TestContext) {
     fleet,
     scheduler,
     figures: new RequestStats(Date.now),
-    aliases: () => new Map(),
-    wantedCopies: () => 2,
+    settings: () => settings,
+    models: { wantedCopies: () => 2, findObstacle: () => undefined },
   });
   test.after(async () => {
     scheduler.stop();

@@ -9,16 +9,17 @@ import { z } from "zod";
 import { invalidFields } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
+import type { ModelManager } from "./models/index.ts";
 import { type ModelFilter, getModelFilter, requireAllowed, visibleModels } from "./access.ts";
 import { resolveAlias } from "./aliases.ts";
 import type { InferenceSettings } from "./settings.ts";
 import type { RequestStats, RecentStats } from "./stats.ts";
-import type { LiveFleet } from "./fleet/fleet.ts";
+import type { ClusterFleet } from "./fleet/fleet.ts";
 import { describeCpuFallback } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";
 import { chooseAliasModel, toAliasModel } from "./scheduling/alias-choice.ts";
-import type { StoppableScheduler } from "./scheduling/scheduler.ts";
+import type { RequestScheduler } from "./scheduling/scheduler.ts";
 import type { Decision, ModelCopy, Runner } from "./types.ts";
 
 const backendId = z.string().describe("`<node id>/<name>` of a model server");
@@ -170,19 +171,16 @@ const maxDecisions = 100;
 const tags = ["inference"];
 
 interface InferenceRouteDeps {
-  fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "served" | "drain" | "isDrained">;
-  scheduler: Pick<StoppableScheduler, "explain" | "availability" | "decisions" | "queued" | "recentRetries">;
-  figures: Pick<RequestStats, "read">;
-  aliases: () => InferenceSettings["aliases"];
-  /** Returns the desired number of copies of a model. */
-  wantedCopies: (model: string) => number;
-  /** Returns why a copy of a model cannot be created. */
-  findObstacle?: (model: string) => string | undefined;
+  fleet: ClusterFleet;
+  scheduler: RequestScheduler;
+  figures: RequestStats;
+  settings: () => InferenceSettings;
+  models: Pick<ModelManager, "wantedCopies" | "findObstacle">;
 }
 
 export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { fleet, scheduler, figures: stats, wantedCopies, findObstacle } = deps;
+  const { fleet, scheduler, figures: stats } = deps;
   app.get(
     `${base}/backends`,
     {
@@ -204,8 +202,8 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     ({ holderLimits }, reply) => {
       const served = visibleModels(fleet, getModelFilter(holderLimits));
       const models = served.map((copy) => ({
-        ...modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)),
-        reason: findObstacle?.(copy.name),
+        ...modelBody(copy, fleet.holders(copy.name), deps.models.wantedCopies(copy.name)),
+        reason: deps.models.findObstacle(copy.name),
       }));
       void sendJson(reply, { models });
     },
@@ -258,8 +256,8 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
  * Returns the model that a chat request under `/v1` would use now.
  * @throws ApiProblem model-not-allowed
  */
-function chooseModel({ aliases, fleet, scheduler }: InferenceRouteDeps, name: string, mayUse: ModelFilter): string {
-  const alias = aliases().get(modelKey(name));
+function chooseModel({ settings, fleet, scheduler }: InferenceRouteDeps, name: string, mayUse: ModelFilter): string {
+  const alias = settings().aliases.get(modelKey(name));
   if (alias === undefined) {
     requireAllowed(modelKey(name), mayUse);
     return modelKey(name);
@@ -269,7 +267,7 @@ function chooseModel({ aliases, fleet, scheduler }: InferenceRouteDeps, name: st
   return chooseAliasModel(scheduler, names.map(toAliasModel), query)?.model ?? modelKey(names[0]);
 }
 
-function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteDeps["fleet"]): void {
+function drainRoutes(parent: FastifyInstance, fleet: ClusterFleet): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   for (const draining of [true, false]) {
     const description = "No node sends it new requests until it is undrained. Requests in flight finish.";
@@ -298,7 +296,7 @@ function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteDeps["fleet"]
   }
 }
 
-function unknownBackend(id: string, fleet: Pick<LiveFleet, "list">): ApiProblem {
+function unknownBackend(id: string, fleet: Pick<ClusterFleet, "list">): ApiProblem {
   const ids = fleet.list().map((backend) => backend.id);
   const near = nearest(id, ids);
   const hint = near === undefined ? `; the model servers are ${ids.join(", ") || "none"}` : `; did you mean ${near}?`;

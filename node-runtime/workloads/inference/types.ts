@@ -1,4 +1,14 @@
 /** Types shared within the inference workload. A model server is called a backend. */
+import type { WorkloadContext } from "../workload.ts";
+import type { BackendClient } from "./proxy/backend-client.ts";
+import type { InferenceSettings } from "./settings.ts";
+
+/** What the components of the workload share. Each picks what it needs. */
+export interface InferenceContext extends WorkloadContext {
+  settings: () => InferenceSettings;
+  client: BackendClient;
+  fleet: Fleet;
+}
 
 /** `<node id>/<name>` of a backend. */
 export type BackendId = string;

@@ -14,10 +14,10 @@ import {
 } from "../proxy/backend-client.ts";
 import { loadHeader } from "../proxy/failure.ts";
 import { Passthrough } from "../proxy/passthrough.ts";
+import { inferenceProblem } from "../problems.ts";
 import { ReceivedBody, acceptRawBodies, acceptStreamBodies } from "./body.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { modelRoutes } from "./model-routes.ts";
-import { inferenceProblem } from "../problems.ts";
 
 /** The paths that other nodes may call. `works`: the request runs a model. `changes`: it modifies models. */
 const forwardablePaths: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
@@ -38,7 +38,7 @@ const config = { bare: true, access: "admin", peers: true, untimed: true, waits:
 
 /** Adds the route. It needs its own scope, because its errors are problem documents and its bodies are bytes. */
 export function forwardRoute(app: FastifyInstance, deps: InferenceApiDeps): void {
-  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
   app.route({
     method: ["GET", "HEAD", "POST", "DELETE"],
     url: `${forwardBase}/:name/forward/*`,

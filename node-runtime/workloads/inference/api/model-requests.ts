@@ -76,7 +76,7 @@ function relay(deps: InferenceApiDeps, modelRequest: ModelRequest, request: Fast
     return;
   }
   const settle = (rejection: Error | undefined): void => {
-    if (rejection === undefined) new Relay(deps.relay, modelRequest, request, reply).start();
+    if (rejection === undefined) new Relay(deps, modelRequest, request, reply).start();
     else reply.send(rejection);
   };
   const { quota } = modelRequest;

@@ -42,14 +42,14 @@ function addModelRoutes(app: FastifyInstance, api: ApiStyle["name"], deps: Infer
 
 export function anthropicRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
   registerApiHooks(app, anthropicStyle, deps);
-  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
   addModelRoutes(app, "anthropic", deps);
 }
 
 export function ollamaRoutes(deps: InferenceApiDeps) {
   return async (app: FastifyInstance): Promise<void> => {
     registerApiHooks(app, ollamaStyle, deps);
-    acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
+    acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
     addModelRoutes(app, "ollama", deps);
     ollamaListRoutes(app, deps);
     changeRoutes(app, deps);
@@ -151,7 +151,7 @@ export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDe
       app.setNotFoundHandler((request) => {
         throw new ApiProblem("not-found", `there is no route ${request.url.split("?")[0] ?? base}`);
       });
-      acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
+      acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
       addModelRoutes(app, "openai", deps);
       openAiListRoutes(app, deps);
       done();

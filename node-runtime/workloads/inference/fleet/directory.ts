@@ -1,7 +1,7 @@
 /** The backends that other nodes announce. Without a quorum, the last known state is kept. */
 import { type MirrorChange, PrefixMirror } from "../../../cluster/prefix-mirror.ts";
-import type { Store } from "../../../store/store.ts";
 import type { AnnouncedBackend, BackendId } from "../types.ts";
+import type { FleetOptions } from "./fleet.ts";
 import { type Announcement, backendsPrefix, drainsPrefix, parseAnnouncement } from "./announcer.ts";
 import { getServerKey } from "./server-identity.ts";
 
@@ -15,11 +15,7 @@ interface KnownBackend {
   readonly gone: boolean;
 }
 
-interface DirectoryOptions {
-  store: Pick<Store, "range" | "watch" | "txn">;
-  /** This node's announcements are ignored, because its local state is more current. */
-  nodeId: string;
-  now: () => number;
+interface DirectoryOptions extends Pick<FleetOptions, "store" | "nodeId" | "now"> {
   onChange: () => void;
   onError: (error: unknown) => void;
 }
@@ -37,6 +33,7 @@ export class BackendDirectory extends PrefixMirror<Announcement> {
     void this.ready.then(options.onChange);
   }
 
+  /** Skips this node's announcements, because its local state is more current. */
   *known(): Generator<KnownBackend> {
     for (const { value } of this.values.values()) {
       if (!value.leaving && value.backend.nodeId !== this.#options.nodeId)

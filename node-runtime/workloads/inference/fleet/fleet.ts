@@ -1,13 +1,20 @@
 /** All backends of the cluster: local ones, those that other nodes announce, and what this node observes by calling them. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Logger } from "pino";
 import type { LeasePublisher } from "../../../cluster/lease-publisher.ts";
-import type { Metrics } from "../../../metrics/metrics.ts";
 import type { Store } from "../../../store/store.ts";
 import { modelKey } from "../model-name.ts";
 import type { ModelRecords } from "../models/records.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
+import type {
+  AnnouncedBackend,
+  Backend,
+  BackendId,
+  Fleet,
+  InferenceContext,
+  ModelCopy,
+  Outcome,
+  Runner,
+} from "../types.ts";
 import { registerFleetMetrics } from "../metrics.ts";
 import { createAnnouncer } from "./announcer.ts";
 import { BreakerProber } from "./breaker-prober.ts";
@@ -30,15 +37,10 @@ const startMilliseconds = 1_000;
 /** How long shutdown waits for the announcements to be withdrawn. */
 const withdrawMilliseconds = 1_500;
 
-export interface FleetOptions {
-  nodeId: string;
-  settings: () => InferenceSettings;
+export interface FleetOptions extends Pick<InferenceContext, "nodeId" | "settings" | "metrics" | "log" | "now"> {
   /** Advertised URL of this node's API, `http://host:port`. */
   nodeUrl: () => string;
   store: Pick<Store, "range" | "watch" | "txn" | "grantLease" | "keepAliveLease" | "revokeLease">;
-  metrics: Metrics;
-  log: Pick<Logger, "info" | "warn">;
-  now: () => number;
   fetchJson: FetchJson;
   /**
    * Probes a backend through its node, and rejects if there is no response. If omitted, a client request serves as the probe
@@ -62,31 +64,7 @@ interface ForwardedSlot {
   readonly release: (outcome: Outcome) => void;
 }
 
-/** The fleet, as the scheduler and this node's routes use it. */
-export interface LiveFleet extends Fleet {
-  list(): readonly LiveBackend[];
-  /** Accepts any of a backend's IDs if several nodes announce it. */
-  find(id: BackendId): LiveBackend | undefined;
-  holders(model: string): readonly LiveBackend[];
-  /** Acquires a slot for a forwarded request. Returns undefined if the request must wait or the backend is not local. */
-  acquireSlot(name: string, runner: Runner): ForwardedSlot | undefined;
-  /**
-   * Drains or undrains a backend on all nodes and under all of its IDs.
-   * @throws store errors
-   */
-  drain(id: BackendId, draining: boolean): Promise<void>;
-  /** Returns whether this ID is drained, even if the backend is no longer listed. */
-  isDrained(id: BackendId): boolean;
-  /**
-   * Subscribes to the end of requests on any backend.
-   * @returns an unsubscribe function
-   */
-  onSlotFreed(listener: (backend: LiveBackend) => void): () => void;
-  start(): Promise<void>;
-  stop(): Promise<void>;
-}
-
-export class ClusterFleet implements LiveFleet {
+export class ClusterFleet implements Fleet {
   readonly #options: FleetOptions;
   readonly #local: LocalBackends;
   readonly #announcer: LeasePublisher;
@@ -109,7 +87,7 @@ export class ClusterFleet implements LiveFleet {
 
   constructor(options: FleetOptions) {
     this.#options = options;
-    const { nodeId, settings, nodeUrl, store, metrics, log, now, fetchJson } = options;
+    const { nodeId, store, metrics, log, now } = options;
     const rebuild = () => {
       this.#rebuild();
     };
@@ -124,15 +102,11 @@ export class ClusterFleet implements LiveFleet {
       rebuild();
     };
     this.#local = new LocalBackends({
-      nodeId,
-      settings,
-      nodeUrl,
-      fetchJson,
+      ...options,
       onChange: () => {
         this.#rebuild();
         this.#announcer.refresh();
       },
-      gpuHistory: options.gpuHistory,
       onLoads: registerFleetMetrics(metrics, this),
     });
     this.#announcer = createAnnouncer(options, () => this.#getAnnouncements());
@@ -165,6 +139,7 @@ export class ClusterFleet implements LiveFleet {
     return this.#list;
   }
 
+  /** Accepts any of a backend's IDs if several nodes announce it. */
   find(id: BackendId): LiveBackend | undefined {
     return this.#byId.get(id);
   }
@@ -195,6 +170,7 @@ export class ClusterFleet implements LiveFleet {
     return this.#announcer.flush();
   }
 
+  /** Acquires a slot for a forwarded request. Returns undefined if the request must wait or the backend is not local. */
   acquireSlot(name: string, runner: Runner): ForwardedSlot | undefined {
     const backend = this.#byId.get(`${this.#options.nodeId}/${name}`);
     if (backend?.local !== true) return undefined;
@@ -214,6 +190,10 @@ export class ClusterFleet implements LiveFleet {
     };
   }
 
+  /**
+   * Drains or undrains a backend on all nodes and under all of its IDs.
+   * @throws store errors
+   */
   async drain(id: BackendId, draining: boolean): Promise<void> {
     const backend = this.#byId.get(id);
     const others = [...this.#byId].filter(([other, same]) => same === backend && this.#drains.has(other));
@@ -221,6 +201,7 @@ export class ClusterFleet implements LiveFleet {
     else for (const each of new Set([id, ...others.map(([other]) => other)])) await this.#drains.set(each, false);
   }
 
+  /** Returns whether this ID is drained, even if the backend is no longer listed. */
   isDrained(id: BackendId): boolean {
     return this.#drains.has(id);
   }
@@ -230,6 +211,10 @@ export class ClusterFleet implements LiveFleet {
     return () => this.#changeListeners.delete(listener);
   }
 
+  /**
+   * Subscribes to the end of requests on any backend.
+   * @returns an unsubscribe function
+   */
   onSlotFreed(listener: (backend: LiveBackend) => void): () => void {
     this.#slotListeners.add(listener);
     return () => this.#slotListeners.delete(listener);

@@ -2,25 +2,16 @@
 import { isLoopback } from "@quorumkit/schema";
 import { Loop } from "../../../common/loop.ts";
 import { passesFilter } from "../model-filter.ts";
-import type { BackendSettings, InferenceSettings } from "../settings.ts";
+import type { BackendSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
-import type { GpuHistory } from "./gpu.ts";
-import { checkApiKey, fetchBackendStatus, type FetchJson, describeFailure } from "./health-checks.ts";
+import type { FleetOptions } from "./fleet.ts";
+import { checkApiKey, fetchBackendStatus, describeFailure } from "./health-checks.ts";
 
 const pollTimeoutMilliseconds = 5_000;
 
-interface PolledState {
-  readonly version: string | null;
-  readonly healthy: boolean;
-  readonly reason: string | null;
-  readonly models: readonly ModelCopy[];
-}
+type PolledState = Readonly<Pick<AnnouncedBackend, "version" | "healthy" | "reason" | "models">>;
 
-interface BackendPollerOptions {
-  backend: BackendSettings;
-  fetchJson: FetchJson;
-  /** Returns the milliseconds until the next poll. */
-  interval: (healthy: boolean) => number;
+interface LocalBackendsOptions extends FleetOptions {
   /** Called after each poll that changed the state. */
   onChange: () => void;
   /** Called with the models that were loaded since the previous poll. */
@@ -32,23 +23,24 @@ class BackendPoller {
   state: PolledState = { version: null, healthy: false, reason: "it has not been checked yet", models: [] };
   /** The key is checked only when in doubt, because each check shows up as an error in the server's log. */
   keyChecked = false;
-  readonly #options: BackendPollerOptions;
+  readonly #options: LocalBackendsOptions;
   readonly #stop = new AbortController();
   #loop: Loop | undefined;
   #running: Promise<boolean> | undefined;
   #next: Promise<boolean> | undefined;
   #timeouts = 0;
 
-  constructor(options: BackendPollerOptions) {
+  constructor(settings: BackendSettings, options: LocalBackendsOptions) {
     this.#options = options;
-    this.settings = options.backend;
+    this.settings = settings;
   }
 
   start(): void {
     this.#loop ??= new Loop({
       round: async () => {
         await this.poll();
-        return this.#options.interval(this.state.healthy);
+        const { healthCheckInterval, breaker } = this.#options.settings();
+        return this.state.healthy ? healthCheckInterval : Math.min(healthCheckInterval, breaker.openFor);
       },
       // A failed poll is a result too, so nothing is thrown.
       onError: () => undefined,
@@ -143,17 +135,6 @@ function markUnloaded({ models }: PolledState): readonly ModelCopy[] {
   return models.some((copy) => copy.loaded !== null) ? models.map((copy) => ({ ...copy, loaded: null })) : models;
 }
 
-interface LocalBackendsOptions {
-  nodeId: string;
-  settings: () => InferenceSettings;
-  /** Advertised URL of this node's API, `http://host:port`. */
-  nodeUrl: () => string;
-  gpuHistory: Pick<GpuHistory, "observe"> | undefined;
-  fetchJson: FetchJson;
-  onChange: () => void;
-  onLoads: (models: readonly string[]) => void;
-}
-
 export class LocalBackends {
   readonly #options: LocalBackendsOptions;
   readonly #backends = new Map<string, BackendPoller>();
@@ -242,19 +223,12 @@ export class LocalBackends {
   }
 
   #add(settings: BackendSettings): void {
-    const { settings: all, fetchJson, onLoads } = this.#options;
-    const backend = new BackendPoller({
-      backend: settings,
-      fetchJson,
-      interval: (healthy) => {
-        const { healthCheckInterval, breaker } = all();
-        return healthy ? healthCheckInterval : Math.min(healthCheckInterval, breaker.openFor);
-      },
+    const backend = new BackendPoller(settings, {
+      ...this.#options,
       onChange: () => {
         // A poll may finish after its backend was removed from the config.
         if (this.#backends.get(settings.name) === backend) this.#changed();
       },
-      onLoads,
     });
     this.#backends.set(settings.name, backend);
     backend.start();

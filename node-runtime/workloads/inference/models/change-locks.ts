@@ -3,10 +3,10 @@
  * lease, and the oldest key goes first.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Logger } from "pino";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { Entry, Store } from "../../../store/store.ts";
+import type { Entry } from "../../../store/store.ts";
+import type { InferenceContext } from "../types.ts";
 import { modelKey } from "../model-name.ts";
 
 /** `inference/changing/<model>#<lease>` holds the lock's mode. */
@@ -23,9 +23,7 @@ export interface ChangeLock {
   release: () => Promise<void>;
 }
 
-interface ChangeLocksOptions {
-  store: Store;
-  log: Pick<Logger, "debug">;
+interface ChangeLocksOptions extends Pick<InferenceContext, "store" | "log"> {
   /** Called when a lock is taken or released, on any node. */
   onChange: () => void;
   /** How long a change waits for an earlier one. Default 30 s. */

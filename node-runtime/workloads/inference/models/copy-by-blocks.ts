@@ -3,8 +3,7 @@ import { lstat, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/pr
 import { dirname, join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import type { P2pView } from "../../../p2p/view.ts";
-import type { BackendClient } from "../proxy/backend-client.ts";
+import type { InferenceContext } from "../types.ts";
 import { hasBlob, type Layer, parseLayers, installBlob, installManifest, removeLink } from "./files.ts";
 import { fetchManifest, type FetchedManifest } from "./offers.ts";
 import { freeBytes, reservedBytes } from "./disk-space.ts";
@@ -80,17 +79,13 @@ interface CopyRequest {
   modelsDirectory: string;
 }
 
-interface CopyDeps {
-  client: BackendClient;
-  p2p: () => Pick<P2pView, "fetchBlock">;
+interface CopyDeps extends Pick<InferenceContext, "client" | "p2p"> {
   /** Where p2p stores blocks: `<data_dir>/blocks`. */
   blocksDirectory: string;
   /** Rejects if the copy is no longer wanted. Called before the model becomes visible. */
   requireWanted: () => Promise<void>;
   /** Called with the number of bytes received. */
   onBytes: (bytes: number) => void;
-  /** Replaced in tests. */
-  measure?: (directory: string) => Promise<number>;
 }
 
 /**
@@ -104,7 +99,7 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
   const layers = parseLayers(bytes);
   const missing: Layer[] = [];
   for (const layer of layers) if (!(await hasBlob(modelsDirectory, layer))) missing.push(layer);
-  await requireSpace(modelsDirectory, blocksDirectory, missing, deps.measure ?? freeBytes);
+  await requireSpace(modelsDirectory, blocksDirectory, missing);
   await writeTransferMarker(
     blocksDirectory,
     digest,
@@ -154,12 +149,11 @@ async function requireSpace(
   modelsDirectory: string,
   blocksDirectory: string,
   missing: readonly Layer[],
-  measure: (directory: string) => Promise<number>,
 ): Promise<void> {
   const bytes = missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   if (bytes === 0) return;
   for (const directory of await distinctDisks([modelsDirectory, dirname(blocksDirectory)])) {
-    const free = await measure(directory);
+    const free = await freeBytes(directory);
     if (free - bytes < reservedBytes) {
       throw new Error(
         `${directory} has ${free} bytes free, but the model requires ${bytes} and ${reservedBytes} are reserved. Free disk space, or give the node a larger disk`,

@@ -1,12 +1,10 @@
 /** Publishes the free disk space for models, so that all nodes agree on where copies go. */
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
-import type { Store } from "../../../store/store.ts";
-import type { BackendId } from "../types.ts";
+import type { BackendId, InferenceContext } from "../types.ts";
 import type { LocalBackend } from "./fleet-watch.ts";
 
 const prefix = "inference/room/";
@@ -30,10 +28,8 @@ export async function freeBytes(directory: string): Promise<number> {
   }
 }
 
-interface DiskSpaceOptions {
-  store: Store;
+interface DiskSpaceOptions extends Pick<InferenceContext, "store" | "log"> {
   localBackends: () => readonly LocalBackend[];
-  log: Logger;
   /** Replaced in tests. */
   measure?: (directory: string) => Promise<number>;
 }

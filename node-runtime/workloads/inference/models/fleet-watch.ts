@@ -1,5 +1,4 @@
 /** Reports the fleet changes that matter for model replication, and ignores those caused by normal request traffic. */
-import { Loop, type LoopOptions } from "../../../common/loop.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, BackendId, Fleet } from "../types.ts";
 
@@ -9,7 +8,7 @@ const debounceMilliseconds = 500;
  * @param notify called at most once per pause, and only for relevant changes
  * @returns an unsubscribe function
  */
-function watchFleet(
+export function watchFleet(
   fleet: Pick<Fleet, "list" | "onChange">,
   notify: () => void,
   pauseMilliseconds = debounceMilliseconds,
@@ -39,40 +38,6 @@ function fingerprint(backends: readonly Backend[]): string {
       models.map(({ name, digest, modifiedAt, loaded }) => [name, digest, modifiedAt, loaded !== null]),
     ]),
   );
-}
-
-/** A periodic loop that also runs after every relevant fleet change. */
-export class FleetLoop {
-  readonly #fleet: Pick<Fleet, "list" | "onChange">;
-  readonly #options: LoopOptions;
-  readonly #pauseMilliseconds: number | undefined;
-  #loop: Loop | undefined;
-  #unwatch: (() => void) | undefined;
-
-  constructor(fleet: Pick<Fleet, "list" | "onChange">, options: LoopOptions, pauseMilliseconds?: number) {
-    this.#fleet = fleet;
-    this.#options = options;
-    this.#pauseMilliseconds = pauseMilliseconds;
-  }
-
-  start(): void {
-    this.#loop = new Loop(this.#options);
-    const notify = (): void => {
-      this.wake();
-    };
-    this.#unwatch = watchFleet(this.#fleet, notify, this.#pauseMilliseconds);
-  }
-
-  /** Starts the next round now, or after the current one. */
-  wake(): void {
-    this.#loop?.wake();
-  }
-
-  /** Resolves when no round is running. */
-  async stop(): Promise<void> {
-    this.#unwatch?.();
-    await this.#loop?.close();
-  }
 }
 
 export interface LocalBackend {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { ModelCopy } from "../types.ts";
+import { watchFleet } from "./fleet-watch.ts";
 import type { KeepAlive } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
 import { fakeBackend, fakeCopy, TestFleet, testSettings } from "./testing/fake-fleet.ts";
@@ -28,8 +29,8 @@ function prepare(t: TestContext, models: readonly ModelCopy[], load?: () => Prom
       waiting.resolve(undefined);
       await load?.();
     },
-    pauseMilliseconds: 1,
   });
+  t.after(watchFleet(fleet, preloader.wake.bind(preloader), 1));
   t.after(() => preloader.stop());
   const next = async (): Promise<[string, KeepAlive] | undefined> => {
     if (loads.length === 0) await waiting.promise;

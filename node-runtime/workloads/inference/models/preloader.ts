@@ -5,22 +5,15 @@
  * other models stay loaded, because the gateway does not modify client requests. A managed server gets
  * `inference.keep_alive` as OLLAMA_KEEP_ALIVE at startup; an external server uses its own setting.
  */
-import type { Logger } from "pino";
+import { Loop } from "../../../common/loop.ts";
 import { modelKey } from "../model-name.ts";
-import type { InferenceSettings } from "../settings.ts";
-import type { Fleet, ModelCopy } from "../types.ts";
-import { FleetLoop, type LocalBackend } from "./fleet-watch.ts";
+import type { InferenceContext, ModelCopy } from "../types.ts";
+import type { LocalBackend } from "./fleet-watch.ts";
 import type { KeepAlive, ModelOperations } from "./operations.ts";
 
-interface PreloaderOptions {
-  settings: () => Pick<InferenceSettings, "preload" | "keepAlive" | "healthCheckInterval">;
+interface PreloaderOptions extends Pick<InferenceContext, "settings" | "fleet" | "log" | "now"> {
   localBackends: () => readonly LocalBackend[];
-  fleet: Fleet;
-  log: Logger;
-  /** Milliseconds since the epoch. */
-  now: () => number;
   load: ModelOperations["load"];
-  pauseMilliseconds?: number;
 }
 
 /** A model that expires later than this counts as pinned in memory. */
@@ -31,32 +24,29 @@ export class Preloader {
   readonly #options: PreloaderOptions;
   /** The models that this node has pinned: `<backend>\0<model>`. */
   readonly #pinned = new Set<string>();
-  readonly #loop: FleetLoop;
+  #loop: Loop | undefined;
 
   constructor(options: PreloaderOptions) {
     this.#options = options;
+  }
+
+  start(): void {
     const onError = (error: unknown, consecutiveFailures: number): void => {
-      options.log.warn(
+      this.#options.log.warn(
         { reason: (error as Error).message, row: consecutiveFailures },
         "cannot load a model listed in inference.preload",
       );
     };
-    const round = (signal: AbortSignal): Promise<number> => this.#round(signal);
-    const loop = { round, onError, backoffMilliseconds: retryMilliseconds };
-    this.#loop = new FleetLoop(options.fleet, loop, options.pauseMilliseconds);
-  }
-
-  start(): void {
-    this.#loop.start();
+    this.#loop = new Loop({ round: (signal) => this.#round(signal), onError, backoffMilliseconds: retryMilliseconds });
   }
 
   /** Reconciles now, for example after a config change. */
   wake(): void {
-    this.#loop.wake();
+    this.#loop?.wake();
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  async stop(): Promise<void> {
+    await this.#loop?.close();
   }
 
   async #round(signal: AbortSignal): Promise<number> {

@@ -2,13 +2,12 @@
  * Stores the last change of each model. A backend that missed a change still has the old copy when it returns. The record
  * keeps all nodes from serving or replicating that copy.
  */
-import type { Logger } from "pino";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { Operation, Store } from "../../../store/store.ts";
+import type { Operation } from "../../../store/store.ts";
 import { modelKey } from "../model-name.ts";
-import type { AnnouncedBackend, ModelCopy } from "../types.ts";
+import type { AnnouncedBackend, InferenceContext, ModelCopy } from "../types.ts";
 import type { ChangeLock } from "./change-locks.ts";
 import {
   applyRecords,
@@ -29,12 +28,7 @@ export interface StoredRecord extends ChangeRecord {
   revision: number;
 }
 
-interface ModelRecordsOptions {
-  store: Store;
-  log: Pick<Logger, "debug">;
-  /** Milliseconds since the epoch. */
-  now: () => number;
-}
+type ModelRecordsOptions = Pick<InferenceContext, "store" | "log" | "now">;
 
 export class ModelRecords {
   readonly #options: ModelRecordsOptions;

@@ -9,6 +9,7 @@ import { recordingLog, temporaryDirectory } from "../../../node/testing/in-proce
 import { openTestStore } from "../../tasks/testing/nodes.ts";
 import { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
+import { watchFleet } from "./fleet-watch.ts";
 import { BlockOffers } from "./offers.ts";
 import { ModelReplicator } from "./replicator.ts";
 import { DiskSpaceTracker } from "./disk-space.ts";
@@ -94,8 +95,8 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
     },
     now: () => now,
     retryMilliseconds: 20,
-    pauseMilliseconds: 1,
   });
+  t.after(watchFleet(fleet, replicator.wake.bind(replicator), 1));
   changes.start();
   await changes.ready;
   diskSpace.start();

@@ -3,14 +3,12 @@
  * `fault_tolerance.redundancy.update_interval`. Each node handles its own backends, one transfer at a time.
  */
 import type { Logger } from "pino";
-import type { P2pView } from "../../../p2p/view.ts";
-import type { BackendClient } from "../proxy/backend-client.ts";
-import type { InferenceSettings } from "../settings.ts";
-import type { Backend, BackendId, Fleet } from "../types.ts";
+import { Loop } from "../../../common/loop.ts";
+import type { Backend, BackendId, InferenceContext } from "../types.ts";
+import type { CopyMetrics } from "../metrics.ts";
 import type { BlockOffers } from "./offers.ts";
 import { cleanUpTransfers, copyByBlocks } from "./copy-by-blocks.ts";
-import { FleetLoop, type LocalBackend, BackoffTable } from "./fleet-watch.ts";
-import type { CopyMetrics } from "../metrics.ts";
+import { type LocalBackend, BackoffTable } from "./fleet-watch.ts";
 import { ModelOperations } from "./operations.ts";
 import { planCopies, type PlannedCopy, type CopyPlan } from "./plan.ts";
 import type { DiskSpaceTracker } from "./disk-space.ts";
@@ -18,32 +16,29 @@ import type { ChangeLocks } from "./change-locks.ts";
 import { classifyCopy } from "./change-record.ts";
 import type { ModelRecords } from "./records.ts";
 
-export interface ModelReplicatorOptions {
-  settings: () => InferenceSettings;
-  localBackends: () => readonly LocalBackend[];
-  fleet: Fleet;
-  client: BackendClient;
-  p2p: () => Pick<P2pView, "fetchBlock">;
+export interface ReplicationContext extends Pick<
+  InferenceContext,
+  "settings" | "fleet" | "client" | "p2p" | "log" | "now"
+> {
   /** Whether models can be copied as blocks: `p2p.enabled` is set and the node has a join token. */
   p2pEnabled: () => boolean;
-  blocksDirectory: string;
+  /** Already started, because the fleet needs them first. */
   records: ModelRecords;
+  /** Initial backoff after a failed transfer; it grows up to the update interval. Default 5 s. */
+  retryMilliseconds?: number;
+}
+
+interface ModelReplicatorOptions extends ReplicationContext {
+  localBackends: () => readonly LocalBackend[];
+  blocksDirectory: string;
   locks: ChangeLocks;
   room: DiskSpaceTracker;
   offers: BlockOffers;
   metrics: CopyMetrics;
-  log: Logger;
-  /** Milliseconds since the epoch. */
-  now: () => number;
-  /** How long the copies on an unhealthy backend still count, because it may only be restarting. Default 60,000 ms. */
-  awaitMilliseconds?: number;
-  /** Initial backoff after a failed transfer; it grows up to the update interval. Default 5 s. */
-  retryMilliseconds?: number;
-  /** Debounce interval for fleet changes. */
-  pauseMilliseconds?: number;
 }
 
-const defaultGraceMilliseconds = 60_000;
+/** How long the copies on an unhealthy backend still count, because it may only be restarting. */
+const graceMilliseconds = 60_000;
 const defaultRetryMilliseconds = 5_000;
 const deleteTimeoutMilliseconds = 30_000;
 
@@ -59,7 +54,7 @@ export class ModelReplicator {
   readonly #operations: ModelOperations;
   readonly #retries: BackoffTable;
   readonly #unhealthySince = new Map<BackendId, number>();
-  readonly #loop: FleetLoop;
+  #loop: Loop | undefined;
   #wanted: CopyPlan["wanted"] = new Map();
   #stuck: CopyPlan["stuck"] = new Map();
   #transfer: { model: string; revision: number | undefined; controller: AbortController } | undefined;
@@ -69,11 +64,6 @@ export class ModelReplicator {
     this.#log = options.log;
     this.#operations = new ModelOperations(options.client);
     this.#retries = new BackoffTable(options.now);
-    const onError = (error: unknown): void => {
-      this.#log.warn({ reason: (error as Error).message }, "cannot reconcile the model copies; retrying");
-    };
-    const round = (signal: AbortSignal): Promise<number> => this.#round(signal);
-    this.#loop = new FleetLoop(options.fleet, { round, onError }, options.pauseMilliseconds);
   }
 
   /** Desired number of copies of each model, from the last plan. */
@@ -87,7 +77,10 @@ export class ModelReplicator {
   }
 
   start(): void {
-    this.#loop.start();
+    const onError = (error: unknown): void => {
+      this.#log.warn({ reason: (error as Error).message }, "cannot reconcile the model copies; retrying");
+    };
+    this.#loop = new Loop({ round: (signal) => this.#round(signal), onError });
   }
 
   /** Reconciles now, or after the transfer in progress. Cancels that transfer if a client changes its model. */
@@ -97,11 +90,11 @@ export class ModelReplicator {
       const { model, revision, controller } = this.#transfer;
       if (locks.isLocked(model) || records.find(model)?.revision !== revision) controller.abort();
     }
-    this.#loop.wake();
+    this.#loop?.wake();
   }
 
-  stop(): Promise<void> {
-    return this.#loop.stop();
+  async stop(): Promise<void> {
+    await this.#loop?.close();
   }
 
   /** @returns milliseconds until the next round */
@@ -220,24 +213,14 @@ export class ModelReplicator {
     requireUnchanged: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, p2p, blocksDirectory, metrics, fleet } = this.#options;
-    await copyByBlocks(
-      { model: need.model, digest: need.digest, sources, modelsDirectory },
-      {
-        client,
-        p2p,
-        blocksDirectory,
-        requireWanted: async () => {
-          await fleet.refresh(need.backend.name);
-          await requireUnchanged();
-          if (!this.#isPlanned(need)) throw new ModelChangedError();
-        },
-        onBytes: (bytes) => {
-          metrics.received(bytes);
-        },
-      },
-      signal,
-    );
+    const { metrics, fleet } = this.#options;
+    const requireWanted = async (): Promise<void> => {
+      await fleet.refresh(need.backend.name);
+      await requireUnchanged();
+      if (!this.#isPlanned(need)) throw new ModelChangedError();
+    };
+    const request = { model: need.model, digest: need.digest, sources, modelsDirectory };
+    await copyByBlocks(request, { ...this.#options, requireWanted, onBytes: metrics.received }, signal);
   }
 
   /** Pulls a copy. If the registry now has a different version, the new copy is deleted and the others are kept. */
@@ -302,18 +285,14 @@ export class ModelReplicator {
 
   #inGracePeriod(id: BackendId): boolean {
     const since = this.#unhealthySince.get(id);
-    return since !== undefined && this.#options.now() - since < this.#graceMilliseconds;
+    return since !== undefined && this.#options.now() - since < graceMilliseconds;
   }
 
   /** Returns the time until the next grace period ends. */
   #graceEndsIn(): number {
     const now = this.#options.now();
-    const ends = [...this.#unhealthySince.values()].map((since) => since + this.#graceMilliseconds - now);
+    const ends = [...this.#unhealthySince.values()].map((since) => since + graceMilliseconds - now);
     return Math.min(...ends.filter((left) => left > 0));
-  }
-
-  get #graceMilliseconds(): number {
-    return this.#options.awaitMilliseconds ?? defaultGraceMilliseconds;
   }
 }
 

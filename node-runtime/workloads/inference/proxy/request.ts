@@ -1,26 +1,16 @@
 /** An inference request, and the dependencies for relaying it. */
-import type { Logger } from "pino";
-import type { Quota, Quotas } from "../../../http/access/quotas.ts";
+import type { Quota } from "../../../http/access/quotas.ts";
 import type { InferenceMetrics, Operation } from "../metrics.ts";
-import type { InferenceSettings } from "../settings.ts";
-import type { Backend, BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
+import type { Backend, BackendId, InferenceContext, Priority, Runner, Scheduler } from "../types.ts";
 import type { UsageLedger } from "../usage/ledger.ts";
-import type { BackendClient } from "./backend-client.ts";
 import type { ApiStyle } from "./style.ts";
 import type { TimeoutSweeper } from "./timeout-sweeper.ts";
 
-export interface RelayDeps {
+export interface RelayDeps extends Pick<InferenceContext, "fleet" | "client" | "settings" | "quotas" | "log" | "now"> {
   scheduler: Scheduler;
-  fleet: Fleet;
-  client: BackendClient;
-  settings: () => InferenceSettings;
   metrics: InferenceMetrics;
   watch: TimeoutSweeper;
-  quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
   usage: Pick<UsageLedger, "record">;
-  log: Logger;
-  /** Milliseconds since the epoch. */
-  now: () => number;
   /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;
 }

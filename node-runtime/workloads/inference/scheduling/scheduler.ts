@@ -5,19 +5,19 @@
 import { inferenceMetrics } from "@quorumkit/schema";
 import { RetryBudget, windowSeconds } from "../../../common/retrier.ts";
 import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
-import type { TypedCounter, HistogramSeries, Metrics } from "../../../metrics/metrics.ts";
+import type { TypedCounter, HistogramSeries } from "../../../metrics/metrics.ts";
 import { getBuild } from "../fleet/catalog.ts";
-import type { LiveFleet } from "../fleet/fleet.ts";
+import type { ClusterFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
-import type { InferenceSettings } from "../settings.ts";
 import type {
   Decision,
+  DecisionFilter,
+  InferenceContext,
   Placement,
   PlacementRequest,
   Priority,
   Scheduler,
   SchedulingQuery,
-  DecisionFilter,
 } from "../types.ts";
 import { type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts";
 import {
@@ -38,18 +38,8 @@ const retrySeconds = 60;
 const maxRetryAfterSeconds = 60;
 const noneExcluded: ReadonlySet<string> = new Set();
 
-interface SchedulerOptions {
-  fleet: Pick<LiveFleet, "holders" | "served" | "models" | "onChange" | "onSlotFreed">;
-  settings: () => InferenceSettings;
-  metrics: Metrics;
-  now: () => number;
-}
-
-export interface StoppableScheduler extends Scheduler {
-  /** Requests in the last minute that were rescheduled after a backend failed them. */
-  readonly recentRetries: number;
-  /** Rejects all queued requests. */
-  stop(): void;
+interface SchedulerOptions extends Pick<InferenceContext, "settings" | "metrics" | "now"> {
+  fleet: Pick<ClusterFleet, "holders" | "served" | "models" | "onChange" | "onSlotFreed">;
 }
 
 /** A queued request. */
@@ -65,7 +55,7 @@ interface Waiter {
   readonly timer: NodeJS.Timeout;
 }
 
-export class RequestScheduler implements StoppableScheduler {
+export class RequestScheduler implements Scheduler {
   readonly #options: SchedulerOptions;
   readonly #budget: RetryBudget;
   readonly #affinityCache = new AffinityCache();
@@ -114,6 +104,7 @@ export class RequestScheduler implements StoppableScheduler {
     return this.#queue.length;
   }
 
+  /** Requests in the last minute that were rescheduled after a backend failed them. */
   get recentRetries(): number {
     return this.#retries.sum(this.#options.now());
   }
@@ -158,6 +149,7 @@ export class RequestScheduler implements StoppableScheduler {
     return this.#log.latest(filter);
   }
 
+  /** Rejects all queued requests. */
   stop(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     clearTimeout(this.#recheck?.timer);

@@ -16,7 +16,7 @@ import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import type { AnnouncedBackend, ModelCopy, Runner } from "../../types.ts";
 import { BackendClient } from "../../proxy/backend-client.ts";
 import { type FetchJson, jsonFetcher } from "../health-checks.ts";
-import { ClusterFleet, type FleetOptions, type LiveFleet } from "../fleet.ts";
+import { ClusterFleet, type FleetOptions } from "../fleet.ts";
 import { LiveBackend, type BackendEvents } from "../live-backend.ts";
 
 /** A clock that only the test advances. */
@@ -193,7 +193,7 @@ export function createFleet(
     leaseMilliseconds?: number;
     probeThroughNode?: FleetOptions["probeThroughNode"];
   },
-): { fleet: LiveFleet; metrics: Metrics; stop: () => Promise<void> } {
+): { fleet: ClusterFleet; metrics: Metrics; stop: () => Promise<void> } {
   const metrics = new Metrics("ollama_");
   const { nodeId, probeThroughNode, ...rest } = options;
   const client = new BackendClient(undefined, (url) => options.settings().backendKeys.get(url));
@@ -215,7 +215,7 @@ export function createFleet(
 }
 
 /** Waits until `check` passes, re-evaluating it after each fleet change. */
-export async function waitForFleet(fleet: Pick<LiveFleet, "onChange">, check: () => boolean): Promise<void> {
+export async function waitForFleet(fleet: Pick<ClusterFleet, "onChange">, check: () => boolean): Promise<void> {
   if (check()) return;
   const reached = Promise.withResolvers<undefined>();
   const unsubscribe = fleet.onChange(() => {

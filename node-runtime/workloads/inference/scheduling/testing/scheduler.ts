@@ -5,10 +5,10 @@ import { buildCatalog } from "../../fleet/catalog.ts";
 import type { LiveBackend } from "../../fleet/live-backend.ts";
 import { liveBackend, testSettings, type TestClock } from "../../fleet/testing/fixtures.ts";
 import type { AnnouncedBackend, PlacementRequest } from "../../types.ts";
-import { RequestScheduler, type StoppableScheduler } from "../scheduler.ts";
+import { RequestScheduler } from "../scheduler.ts";
 
 export interface SchedulerFixture {
-  scheduler: StoppableScheduler;
+  scheduler: RequestScheduler;
   metrics: Metrics;
   clock: TestClock;
   backends: LiveBackend[];
