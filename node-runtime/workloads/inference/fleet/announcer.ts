@@ -16,10 +16,10 @@ const announcementSchema = z.object({
   node_id: z.string(),
   name: z.string(),
   url: z.string(),
-  api: z.enum(["ollama", "openai"]).optional(),
+  api: z.enum(["ollama", "openai"]).default("ollama"),
   via: z.enum(["direct", "node"]),
   node_url: z.string(),
-  tier: z.number().optional(),
+  tier: z.number().default(1),
   weight: z.number(),
   max_concurrent: z.number(),
   version: z.string().nullable(),
@@ -57,95 +57,55 @@ export interface Announcement {
   leaving: boolean;
 }
 
-function withExtra(extra: ModelCopy["extra"]): Pick<ModelCopy, "extra"> {
-  return extra === undefined ? {} : { extra };
-}
-
 function serializeAnnouncement(backend: AnnouncedBackend, leaving: boolean): string {
   const { runners } = backend;
-  const body: AnnouncementRecord = {
+  const record: AnnouncementRecord = {
+    ...backend,
     node_id: backend.nodeId,
-    name: backend.name,
-    url: backend.url,
-    api: backend.api,
-    via: backend.via,
     node_url: backend.nodeUrl,
-    tier: backend.tier,
-    weight: backend.weight,
     max_concurrent: backend.maxConcurrent,
-    version: backend.version,
-    healthy: backend.healthy,
-    reason: backend.reason,
-    models: backend.models.map(({ name, digest, sizeBytes, modifiedAt, details, loaded, extra }) => ({
-      name,
-      digest,
-      size: sizeBytes,
-      modified_at: modifiedAt,
-      details,
-      loaded:
-        loaded === null
-          ? null
-          : {
-              size_vram: loaded.sizeVramBytes,
-              size: loaded.sizeBytes,
-              expires_at: loaded.expiresAt,
-              ...withExtra(loaded.extra),
-            },
-      ...withExtra(extra),
+    models: backend.models.map(({ loaded, ...copy }) => ({
+      ...copy,
+      size: copy.sizeBytes,
+      modified_at: copy.modifiedAt,
+      loaded: loaded && {
+        ...loaded,
+        size_vram: loaded.sizeVramBytes,
+        size: loaded.sizeBytes,
+        expires_at: loaded.expiresAt,
+      },
     })),
-    filter: backend.filter,
-    gpu: backend.gpu,
     offers_blocks: backend.api === "ollama" ? backend.offersBlocks : undefined,
-    ...(runners === undefined ? {} : { runners: { loading: runners.loading, load_options: runners.loadOptions } }),
-    ...(leaving ? { leaving } : {}),
+    runners: runners && { loading: runners.loading, load_options: runners.loadOptions },
+    leaving: leaving || undefined,
   };
-  return JSON.stringify(body);
+  // The schema drops the fields that are not announced.
+  return JSON.stringify(announcementSchema.parse(record));
 }
 
 /** Returns undefined for an invalid record, which another release may have written. */
 export function parseAnnouncement(text: string): Announcement | undefined {
   const { data } = announcementSchema.safeParse(parseJson(text));
   if (data === undefined) return undefined;
-  const { runners } = data;
-  return {
-    leaving: data.leaving ?? false,
-    backend: {
-      id: `${data.node_id}/${data.name}`,
-      nodeId: data.node_id,
-      name: data.name,
-      url: data.url,
-      api: data.api ?? "ollama",
-      via: data.via,
-      nodeUrl: data.node_url,
-      tier: data.tier ?? 1,
-      weight: data.weight,
-      maxConcurrent: data.max_concurrent,
-      version: data.version,
-      healthy: data.healthy,
-      reason: data.reason,
-      models: data.models.map(({ name, digest, size, modified_at: modifiedAt, details, loaded, extra }) => ({
-        name,
-        digest,
-        sizeBytes: size,
-        modifiedAt,
-        details,
-        loaded:
-          loaded === null
-            ? null
-            : {
-                sizeVramBytes: loaded.size_vram,
-                sizeBytes: loaded.size,
-                expiresAt: loaded.expires_at,
-                ...withExtra(loaded.extra),
-              },
-        ...withExtra(extra),
-      })),
-      ...(data.filter === undefined ? {} : { filter: data.filter }),
-      ...(data.gpu === undefined ? {} : { gpu: data.gpu }),
-      offersBlocks: data.offers_blocks ?? false,
-      ...(runners === undefined ? {} : { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
-    },
+  const { node_id, node_url, max_concurrent, offers_blocks, runners, leaving = false, ...rest } = data;
+  const backend: AnnouncedBackend = {
+    ...rest,
+    id: `${node_id}/${data.name}`,
+    nodeId: node_id,
+    nodeUrl: node_url,
+    maxConcurrent: max_concurrent,
+    models: data.models.map(toModelCopy),
+    offersBlocks: offers_blocks ?? false,
+    ...(runners && { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
   };
+  return { backend, leaving };
+}
+
+function toModelCopy({ size, modified_at, loaded, ...rest }: AnnouncementRecord["models"][number]): ModelCopy {
+  const copy = { ...rest, sizeBytes: size, modifiedAt: modified_at, loaded: null };
+  if (loaded === null) return copy;
+  const { size_vram: sizeVramBytes, size: sizeBytes, expires_at: expiresAt, ...extra } = loaded;
+  return { ...copy, loaded: { sizeVramBytes, sizeBytes, expiresAt, ...extra } };
 }
 
 /** Strips the expiry times of loaded models, which change with every request. */
@@ -163,7 +123,10 @@ const messages = {
   revokeFailed: "cannot revoke the lease of the announced model servers; it will expire",
 };
 
-export function createAnnouncer(options: FleetOptions, backends: () => readonly AnnouncedBackend[]): LeasePublisher {
+export function createAnnouncer(
+  options: Pick<FleetOptions, "store" | "log" | "now" | "leaseMilliseconds">,
+  backends: () => readonly AnnouncedBackend[],
+): LeasePublisher {
   return new LeasePublisher({
     ...options,
     messages,
