@@ -1,26 +1,7 @@
 /** Describes the routes of Ollama's, OpenAI's and Anthropic's APIs in the OpenAPI document. Nothing here validates a request. */
 import { z } from "zod";
 import type { ApiStyle } from "../proxy/style.ts";
-import { type FieldTable, type FieldType, modelNamePattern } from "./fields.ts";
-
-const object = z.looseObject({});
-const array = z.array(z.unknown());
-
-const fieldSchemas: Readonly<Record<FieldType, z.ZodType>> = {
-  string: z.string(),
-  boolean: z.boolean(),
-  number: z.number(),
-  object,
-  array,
-  strings: z.array(z.string()),
-  "string or number": z.union([z.string(), z.number()]),
-  "string or object": z.union([z.string(), object]),
-  "string or boolean": z.union([z.string(), z.boolean()]),
-  "string or array": z.union([z.string(), array]),
-  options: object,
-  messages: z.array(object),
-  "messages of parts": z.array(object),
-};
+import { type FieldTable, fieldTypes, modelNamePattern } from "./fields.ts";
 
 /** @param models the required fields, which name a model */
 export function describeBody(table: FieldTable, models: readonly string[]): z.ZodType {
@@ -28,7 +9,7 @@ export function describeBody(table: FieldTable, models: readonly string[]): z.Zo
     .filter(([name]) => !name.startsWith("_"))
     .map(([name, type]) => [
       name,
-      models.includes(name) ? z.string().regex(modelNamePattern) : fieldSchemas[type].nullish(),
+      models.includes(name) ? z.string().regex(modelNamePattern) : fieldTypes[type].schema.nullish(),
     ]);
   return z
     .looseObject(Object.fromEntries(fields) as z.ZodRawShape)
@@ -41,7 +22,7 @@ export function describeBody(table: FieldTable, models: readonly string[]): z.Zo
  */
 export function describeResponse(streamType?: string): object {
   const stream = streamType === undefined ? {} : { [streamType]: { schema: z.unknown() } };
-  return { description: "Success", content: { "application/json": { schema: object }, ...stream } };
+  return { description: "Success", content: { "application/json": { schema: z.looseObject({}) }, ...stream } };
 }
 
 export function emptyResponse(description: string): z.ZodType {

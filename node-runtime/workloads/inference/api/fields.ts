@@ -2,62 +2,64 @@
  * The types of the request fields that the gateway reads, or that Ollama rejects with an unhelpful error. All other fields
  * pass through unchecked.
  */
+import { z } from "zod";
 import { isMap } from "@quorumkit/schema";
 import { ApiProblem } from "../../../http/problem.ts";
 import { describeType, type Fields } from "./body.ts";
 
 /** The allowed type of a field. `null` counts as an absent field. */
-export type FieldType =
-  | "string"
-  | "boolean"
-  | "number"
-  | "object"
-  | "array"
-  | "strings"
-  | "string or number"
-  | "string or object"
-  | "string or boolean"
-  | "string or array"
-  | "options"
-  | "messages"
-  | "messages of parts";
+type FieldType = keyof typeof fieldTypes;
 
 export type FieldTable = Readonly<Record<string, FieldType>>;
 
 /** Other characters are invalid in a name, and some of them compare equal to valid letters. */
 export const modelNamePattern = /^[\x21-\x7e]{1,512}$/;
 
-const typeChecks: Readonly<Record<FieldType, (value: unknown) => boolean>> = {
-  string: (value) => typeof value === "string",
-  boolean: (value) => typeof value === "boolean",
-  number: (value) => typeof value === "number",
-  object: isMap,
-  array: Array.isArray,
-  strings: (value) => Array.isArray(value) && value.every((item) => typeof item === "string"),
-  "string or number": (value) => typeof value === "string" || typeof value === "number",
-  "string or object": (value) => typeof value === "string" || isMap(value),
-  "string or boolean": (value) => typeof value === "string" || typeof value === "boolean",
-  "string or array": (value) => typeof value === "string" || Array.isArray(value),
-  options: isMap,
-  messages: Array.isArray,
-  "messages of parts": Array.isArray,
-};
+interface FieldRule {
+  description: string;
+  accepts: (value: unknown) => boolean;
+  /** Only for the OpenAPI document. */
+  schema: z.ZodType;
+}
 
-const typeDescriptions: Readonly<Record<FieldType, string>> = {
-  string: "a string",
-  boolean: "a boolean",
-  number: "a number",
-  object: "an object",
-  array: "an array",
-  strings: "an array of strings",
-  "string or number": "a string or a number",
-  "string or object": "a string or an object",
-  "string or boolean": "a string or a boolean",
-  "string or array": "a string or an array",
-  options: "an object",
-  messages: "an array of messages",
-  "messages of parts": "an array of messages",
+const string = { description: "a string", accepts: (value: unknown) => typeof value === "string", schema: z.string() };
+const number = { description: "a number", accepts: (value: unknown) => typeof value === "number", schema: z.number() };
+const boolean = {
+  description: "a boolean",
+  accepts: (value: unknown) => typeof value === "boolean",
+  schema: z.boolean(),
 };
+const object = { description: "an object", accepts: isMap, schema: z.looseObject({}) };
+const array = { description: "an array", accepts: Array.isArray, schema: z.array(z.unknown()) };
+const messageList = { ...array, description: "an array of messages", schema: z.array(object.schema) };
+
+function stringOr({ description, accepts, schema }: FieldRule): FieldRule {
+  return {
+    description: `a string or ${description}`,
+    accepts: (value) => typeof value === "string" || accepts(value),
+    schema: z.union([z.string(), schema]),
+  };
+}
+
+export const fieldTypes = {
+  string,
+  boolean,
+  number,
+  object,
+  array,
+  strings: {
+    description: "an array of strings",
+    accepts: (value) => Array.isArray(value) && value.every((item) => typeof item === "string"),
+    schema: z.array(z.string()),
+  },
+  "string or number": stringOr(number),
+  "string or object": stringOr(object),
+  "string or boolean": stringOr(boolean),
+  "string or array": stringOr(array),
+  options: object,
+  messages: messageList,
+  "messages of parts": messageList,
+} satisfies Record<string, FieldRule>;
 
 const ollamaMessage: FieldTable = {
   role: "string",
@@ -220,8 +222,8 @@ export function checkFields(fields: Fields, table: FieldTable, path = ""): void 
     }
     const value = fields[name];
     if (value === null || value === undefined) continue;
-    if (!typeChecks[kind](value))
-      throw invalidField(`${path}${name}`, `must be ${typeDescriptions[kind]}, not ${describeType(value)}`);
+    const { accepts, description } = fieldTypes[kind];
+    if (!accepts(value)) throw invalidField(`${path}${name}`, `must be ${description}, not ${describeType(value)}`);
     if (kind === "options") checkFields(value as Fields, options, `${name}.`);
     if (kind === "messages") checkMessages(value as readonly unknown[], name, ollamaMessage);
     if (kind === "messages of parts") checkMessages(value as readonly unknown[], name, openAiMessage);

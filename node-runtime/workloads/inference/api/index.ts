@@ -29,7 +29,7 @@ export function registerInferenceApi(app: FastifyInstance, options: Omit<Inferen
     watch.stop();
     done();
   });
-  void app.register(ollamaRoutes(deps));
+  void app.register((scope) => ollamaRoutes(scope, deps));
   void app.register((scope) => openAiRoutes(scope, deps));
   for (const addRoute of [anthropicRoutes, forwardRoute, uploadRoute]) {
     void app.register((scope, _options, done) => {

@@ -18,7 +18,11 @@ import { registerApiHooks, handleOtherMethods, retryIfUnknown, routeOptions } fr
 const ndjson = "application/x-ndjson";
 const apiOwners = { ollama: "Ollama", openai: "OpenAI", anthropic: "Anthropic" } as const;
 
-function addModelRoutes(app: FastifyInstance, api: ApiStyle["name"], deps: InferenceApiDeps): void {
+/** Also sets the hooks and the body parser of the scope. */
+function addModelRoutes(app: FastifyInstance, apiStyle: ApiStyle, deps: InferenceApiDeps): void {
+  const api = apiStyle.name;
+  registerApiHooks(app, apiStyle, deps);
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
   for (const route of modelRoutes.filter(({ style }) => style.name === api)) {
     const { style, summary, streams } = route;
     const path = route.path.slice(app.prefix.length);
@@ -41,35 +45,60 @@ function addModelRoutes(app: FastifyInstance, api: ApiStyle["name"], deps: Infer
 }
 
 export function anthropicRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
-  registerApiHooks(app, anthropicStyle, deps);
-  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
-  addModelRoutes(app, "anthropic", deps);
+  addModelRoutes(app, anthropicStyle, deps);
 }
 
-export function ollamaRoutes(deps: InferenceApiDeps) {
-  return async (app: FastifyInstance): Promise<void> => {
-    registerApiHooks(app, ollamaStyle, deps);
-    acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
-    addModelRoutes(app, "ollama", deps);
-    ollamaListRoutes(app, deps);
-    changeRoutes(app, deps);
-    registerOmittedRoutes(app);
-    await app.register((scope, _options, done) => {
-      blobRoutes(scope, deps);
-      done();
-    });
-  };
+export async function ollamaRoutes(app: FastifyInstance, deps: InferenceApiDeps): Promise<void> {
+  addModelRoutes(app, ollamaStyle, deps);
+  ollamaListRoutes(app, deps);
+  changeRoutes(app, deps);
+  registerOmittedRoutes(app);
+  await app.register((scope, _options, done) => {
+    blobRoutes(scope, deps);
+    done();
+  });
 }
+
+const progressNote = "Progress is streamed. Only the registries in inference.pulls.registries are allowed.";
+
+/** `model` is not marked as required, because older clients send `name` instead. */
+function withProgress(table: FieldTable): FastifySchema {
+  return { body: describeBody(table, []), response: { 200: describeResponse(ndjson) } };
+}
+
+const changeOperations = [
+  {
+    name: "pull",
+    summary: "Pull a model",
+    description: `Pulls the model to every model server that has it, or else to one, from which it is replicated. ${progressNote}`,
+    documented: withProgress(fieldTables.pull),
+  },
+  { name: "push", summary: "Push a model", description: progressNote, documented: withProgress(fieldTables.pull) },
+  {
+    name: "create",
+    summary: "Create a model",
+    description: `Creates the model from an existing model or from uploaded blobs. ${progressNote}`,
+    documented: withProgress(fieldTables.create),
+  },
+  {
+    name: "copy",
+    summary: "Copy a model",
+    description: "Copies the model on every model server that has it.",
+    documented: {
+      body: describeBody(fieldTables.copy, ["source", "destination"]),
+      response: { 200: emptyResponse("Copied") },
+    },
+  },
+  {
+    name: "delete",
+    summary: "Delete a model",
+    description: "Deletes the model from every model server that has it.",
+    documented: { body: describeBody(fieldTables.delete, []), response: { 200: emptyResponse("Deleted") } },
+  },
+] as const;
 
 function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
   const changes = new ModelChanges(deps);
-  const options = (summary: string, description: string, documented: FastifySchema) =>
-    routeOptions(ollamaStyle, "cluster:models", { summary, description, untimed: true, documented });
-  // `model` is not marked as required, because older clients send `name` instead.
-  const withProgress = (table: FieldTable) => ({
-    body: describeBody(table, []),
-    response: { 200: describeResponse(ndjson) },
-  });
   app.post(
     "/api/show",
     routeOptions(ollamaStyle, "data:read", {
@@ -86,59 +115,15 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
       return reply.code(response.status).send(response.body);
     },
   );
-  const registries = "Only the registries in inference.pulls.registries are allowed.";
-  app.post(
-    "/api/pull",
-    options(
-      "Pull a model",
-      `Pulls the model to every model server that has it, or else to one, from which it is replicated. Progress is streamed. ${registries}`,
-      withProgress(fieldTables.pull),
-    ),
-    (request, reply) => {
-      changes.pull(request, reply);
-    },
-  );
-  app.post(
-    "/api/push",
-    options("Push a model", `Progress is streamed. ${registries}`, withProgress(fieldTables.pull)),
-    (request, reply) => {
-      changes.push(request, reply);
-    },
-  );
-  app.post(
-    "/api/create",
-    options(
-      "Create a model",
-      `Creates the model from an existing model or from uploaded blobs. Progress is streamed. ${registries}`,
-      withProgress(fieldTables.create),
-    ),
-    (request, reply) => {
-      changes.create(request, reply);
-    },
-  );
-  app.post(
-    "/api/copy",
-    options("Copy a model", "Copies the model on every model server that has it.", {
-      body: describeBody(fieldTables.copy, ["source", "destination"]),
-      response: { 200: emptyResponse("Copied") },
-    }),
-    (request, reply) => {
-      changes.copy(request, reply);
-    },
-  );
-  app.delete(
-    "/api/delete",
-    options("Delete a model", "Deletes the model from every model server that has it.", {
-      body: describeBody(fieldTables.delete, []),
-      response: { 200: emptyResponse("Deleted") },
-    }),
-    (request, reply) => {
-      changes.delete(request, reply);
-    },
-  );
-  for (const path of ["/api/show", "/api/pull", "/api/push", "/api/create", "/api/copy"])
-    handleOtherMethods(app, path, ["POST"]);
-  handleOtherMethods(app, "/api/delete", ["DELETE"]);
+  handleOtherMethods(app, "/api/show", ["POST"]);
+  for (const { name, ...description } of changeOperations) {
+    const method = name === "delete" ? "delete" : "post";
+    const options = routeOptions(ollamaStyle, "cluster:models", { ...description, untimed: true });
+    app[method](`/api/${name}`, options, (request, reply) => {
+      changes[name](request, reply);
+    });
+    handleOtherMethods(app, `/api/${name}`, [method.toUpperCase()]);
+  }
 }
 
 const base = "/v1";
@@ -147,12 +132,10 @@ const base = "/v1";
 export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDeps): Promise<void> {
   await parent.register(
     (app, _options, done) => {
-      registerApiHooks(app, openAiStyle, deps);
+      addModelRoutes(app, openAiStyle, deps);
       app.setNotFoundHandler((request) => {
         throw new ApiProblem("not-found", `there is no route ${request.url.split("?")[0] ?? base}`);
       });
-      acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
-      addModelRoutes(app, "openai", deps);
       openAiListRoutes(app, deps);
       done();
     },
