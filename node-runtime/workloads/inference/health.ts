@@ -64,13 +64,13 @@ function checkQueue(queued: number, limit: number): HealthCheck {
 }
 
 export function describeInference({ fleet, scheduler, figures, engine }: InferenceHealthDeps): Record<string, unknown> {
-  const { requestsPerSecond, tokensPerSecond } = figures.read();
+  const recent = figures.read();
   return {
     inference: {
       queued: scheduler.queued,
       in_flight: fleet.list().reduce((sum, { inFlight }) => sum + inFlight, 0),
-      requests_per_second: requestsPerSecond,
-      tokens_per_second: tokensPerSecond,
+      requests_per_second: recent.requests_per_second,
+      tokens_per_second: recent.tokens_per_second,
       models: fleet.models().length,
       ...(engine === undefined ? {} : { model_server: describeProcess(engine.state) }),
     },

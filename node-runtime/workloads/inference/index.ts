@@ -1,5 +1,5 @@
 /** The `inference` workload of system ollamamax, which routes each model request to the best backend. */
-import { p2pRuns, parseSize } from "@quorumkit/schema";
+import { p2pRuns, parseSize, inferenceMetrics } from "@quorumkit/schema";
 import { localBackend } from "@quorumkit/schema/internal/workloads.ts";
 import type { FastifyInstance } from "fastify";
 import { liveSettings } from "../live-settings.ts";
@@ -10,12 +10,12 @@ import { jsonFetcher } from "./fleet/health-checks.ts";
 import { GpuHistory } from "./fleet/gpu.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
 import { checkInference, describeInference } from "./health.ts";
-import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
+import { InferenceMetrics } from "./metrics.ts";
 import { createModelManager } from "./models/index.ts";
 import { ModelRecords } from "./models/records.ts";
 import { pingBackend } from "./proxy/attempt.ts";
 import { BackendClient } from "./proxy/backend-client.ts";
-import { RequestStats, trackRequests } from "./stats.ts";
+import { RequestStats } from "./stats.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
 import { inferenceSettings, getNodeUrl } from "./settings.ts";
@@ -44,16 +44,16 @@ export function createInferenceWorkload(node: WorkloadContext): Workload {
   const context = { ...node, settings, client, records, fleet };
   const discovery = new ModelDiscovery(context);
   const scheduler = new RequestScheduler(context);
-  const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics);
   const figures = new RequestStats(now);
-  trackRequests(figures, requests);
+  const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics, figures);
   const p2pEnabled = (): boolean => peers !== undefined && p2pRuns(config());
   const models = createModelManager({ ...context, dataDirectory, p2pEnabled });
   const usage = new UsageLedger(context);
   const components = { ...context, scheduler, figures, models, usage };
-  const restarted = registerServerMetrics(metrics);
+  const restarts = metrics.counter(inferenceMetrics.modelServerRestarts);
+  restarts.inc(0);
   modelServer?.subscribe(({ phase }, previous) => {
-    if (phase === "starting" && previous.phase === "backing-off") restarted();
+    if (phase === "starting" && previous.phase === "backing-off") restarts.inc();
     if (phase === "running") void fleet.refresh(localBackend);
   });
   let unsubscribe: (() => void) | undefined;

@@ -18,11 +18,13 @@ const request: FinishedRequest = {
 test("counts and times a request, and exports unprefixed OpenTelemetry metrics if enabled", async () => {
   const metrics = new Metrics("ollama_");
   let genAi = false;
-  const requests = new InferenceMetrics(metrics, () => genAi);
   const seen: FinishedRequest[] = [];
-  const end = requests.onFinished((finished) => seen.push(finished));
+  const requests = new InferenceMetrics(metrics, () => genAi, {
+    recordRequest: (finished) => void seen.push(finished),
+    recordInterruption: () => undefined,
+  });
   requests.finished(request);
-  end();
+  assert.deepEqual(seen, [request]);
   requests.finished({
     ...request,
     code: 404,
@@ -30,7 +32,6 @@ test("counts and times a request, and exports unprefixed OpenTelemetry metrics i
     overheadMilliseconds: null,
     outputTokens: 0,
   });
-  assert.deepEqual(seen, [request]);
   const text = await metrics.text();
   assert.match(
     text,

@@ -8,6 +8,7 @@ import type {
   LabelOf,
   Metrics,
 } from "../../metrics/metrics.ts";
+import type { RequestStats } from "./stats.ts";
 import type { ClusterFleet } from "./fleet/fleet.ts";
 import { getCpuRatio } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
@@ -74,18 +75,6 @@ export function registerFleetMetrics(
   };
 }
 
-/**
- * Registers the metrics of the managed model server.
- * @returns a function that counts a restart
- */
-export function registerServerMetrics(metrics: Metrics): () => void {
-  const restarts = metrics.counter(inferenceMetrics.modelServerRestarts);
-  restarts.inc(0);
-  return () => {
-    restarts.inc();
-  };
-}
-
 /** A copy is transferred from another node (`blocks`) or from its registry (`pull`). */
 type TransferMethod = "blocks" | "pull";
 
@@ -119,17 +108,20 @@ export function registerCopyMetrics(metrics: Metrics, wanted: () => ReadonlyMap<
 
 export type Operation = "generate" | "chat" | "embed" | "score" | "tokenize" | "transcribe" | "image";
 
-export type RejectionReason =
-  | "queue-full"
-  | "queue-timeout"
-  | "no-backend"
-  | "unknown-model"
-  | "quota"
-  | "not-allowed"
-  | "too-large"
-  | "invalid";
+const rejectionReasons = [
+  "queue-full",
+  "queue-timeout",
+  "no-backend",
+  "unknown-model",
+  "quota",
+  "not-allowed",
+  "too-large",
+  "invalid",
+] as const;
+export type RejectionReason = (typeof rejectionReasons)[number];
 
-export type RetryReason = "unreachable" | "error-answer" | "busy";
+const retryReasons = ["unreachable", "error-answer", "busy"] as const;
+export type RetryReason = (typeof retryReasons)[number];
 
 /** A finished request. Times are in milliseconds. */
 export interface FinishedRequest {
@@ -159,13 +151,8 @@ interface ModelSeries {
   output: CounterSeries;
 }
 
-interface GenAiSeries {
-  input: HistogramSeries;
-  output: HistogramSeries;
-  duration: HistogramSeries;
-  firstToken: HistogramSeries;
-  token: HistogramSeries;
-}
+type GenAiSeries = Record<"input" | "output" | "duration" | "firstToken" | "token", HistogramSeries>;
+type StatsRecorder = Pick<RequestStats, "recordRequest" | "recordInterruption">;
 
 /** Operations that have a different name in OpenTelemetry's conventions. */
 const genAiOperations: Readonly<Partial<Record<Operation, string>>> = {
@@ -190,13 +177,13 @@ export class InferenceMetrics {
   /** By model. Searching a short list costs less than building a key for each request. */
   readonly #series = new Map<string, ModelSeries[]>();
   readonly #genAi = new Map<string, GenAiSeries>();
-  readonly #listeners = new Set<(request: FinishedRequest) => void>();
-  readonly #interruptionListeners = new Set<() => void>();
+  readonly #stats: StatsRecorder;
   readonly #genAiEnabled: () => boolean;
   #createGenAiSeries: ((operation: Operation, model: string) => GenAiSeries) | undefined;
 
   /** @param genAi whether to also export the metrics under OpenTelemetry's names; may change between calls */
-  constructor(metrics: Metrics, genAi: () => boolean) {
+  constructor(metrics: Metrics, genAi: () => boolean, stats: StatsRecorder) {
+    this.#stats = stats;
     this.#metrics = metrics;
     this.#genAiEnabled = genAi;
     this.#requests = metrics.counter(inferenceMetrics.requests);
@@ -212,28 +199,9 @@ export class InferenceMetrics {
     this.#interrupted = metrics.counter(inferenceMetrics.cutStreams);
     if (genAi()) this.#createGenAiSeries = registerGenAiMetrics(metrics);
     // Initialize the series to 0 so that rate() sees the first increase.
-    const reasons = ["queue-full", "queue-timeout", "no-backend", "unknown-model", "quota", "not-allowed", "too-large"];
-    for (const reason of [...reasons, "invalid"]) this.#rejected.inc({ reason }, 0);
-    for (const reason of ["unreachable", "error-answer", "busy"]) this.#retries.inc({ reason }, 0);
+    for (const reason of rejectionReasons) this.#rejected.inc({ reason }, 0);
+    for (const reason of retryReasons) this.#retries.inc({ reason }, 0);
     for (const won of ["first", "second"]) this.#hedges.inc({ won }, 0);
-  }
-
-  /**
-   * Subscribes to finished requests.
-   * @returns an unsubscribe function
-   */
-  onFinished(listener: (request: FinishedRequest) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  }
-
-  /**
-   * Subscribes to interrupted responses.
-   * @returns an unsubscribe function
-   */
-  onInterrupted(listener: () => void): () => void {
-    this.#interruptionListeners.add(listener);
-    return () => this.#interruptionListeners.delete(listener);
   }
 
   rejected(reason: RejectionReason): void {
@@ -250,7 +218,7 @@ export class InferenceMetrics {
 
   interrupted(node: string): void {
     this.#interrupted.inc({ node });
-    for (const listener of this.#interruptionListeners) listener();
+    this.#stats.recordInterruption();
   }
 
   finished(request: FinishedRequest): void {
@@ -265,7 +233,7 @@ export class InferenceMetrics {
     if (inputTokens > 0) series.input.inc(inputTokens);
     if (outputTokens > 0) series.output.inc(outputTokens);
     if (this.#genAiEnabled()) this.#observeGenAi(request, tokenSeconds);
-    for (const listener of this.#listeners) listener(request);
+    this.#stats.recordRequest(request);
   }
 
   #getCounter({ requests }: ModelSeries, { operation, model, code, node }: FinishedRequest): CounterSeries {

@@ -13,14 +13,14 @@ import type { ModelManager } from "./models/index.ts";
 import { type ModelFilter, getModelFilter, requireAllowed, visibleModels } from "./access.ts";
 import { resolveAlias } from "./aliases.ts";
 import type { InferenceSettings } from "./settings.ts";
-import type { RequestStats, RecentStats } from "./stats.ts";
+import type { RequestStats } from "./stats.ts";
 import type { ClusterFleet } from "./fleet/fleet.ts";
 import { describeCpuFallback } from "./fleet/gpu.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";
 import { chooseAliasModel, toAliasModel } from "./scheduling/alias-choice.ts";
 import type { RequestScheduler } from "./scheduling/scheduler.ts";
-import type { Decision, ModelCopy, Runner } from "./types.ts";
+import type { ModelCopy, Runner } from "./types.ts";
 
 const backendId = z.string().describe("`<node id>/<name>` of a model server");
 const milliseconds = z.number().nullable();
@@ -142,6 +142,8 @@ const decision = z.object({
   ),
 });
 
+export type Decision = z.output<typeof decision>;
+
 export const explainResponse = z
   .union([z.object({ decision }), z.object({ decisions: z.array(decision) })])
   .describe("One decision if a model was given; otherwise the latest decisions, newest first");
@@ -227,11 +229,11 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
       }
       if (model !== undefined) {
         const decision = scheduler.explain({ model: chooseModel(deps, model, mayUse), prefix, priority });
-        void sendJson(reply, { decision: decisionBody(decision) });
+        void sendJson(reply, { decision });
         return;
       }
       const decisions = scheduler.decisions({ requestId: request, mayUse, limit: maxDecisions });
-      void sendJson(reply, { decisions: decisions.map(decisionBody) });
+      void sendJson(reply, { decisions });
     },
   );
   app.get(
@@ -246,7 +248,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
     (_request, reply) => {
       const inFlight = fleet.list().reduce((sum, backend) => sum + backend.inFlight, 0);
       const now = { queued: scheduler.queued, in_flight: inFlight, retries: scheduler.recentRetries };
-      void sendJson(reply, { ...now, ...statsBody(stats.read()) });
+      void sendJson(reply, { ...now, ...stats.read() });
     },
   );
   drainRoutes(parent, fleet);
@@ -379,28 +381,5 @@ function modelBody(
     })),
     // The models of OpenAI-compatible servers are not replicated.
     wanted_copies: digest === "" ? 1 : wantedCopies,
-  };
-}
-
-function decisionBody(decision: Decision): Record<string, unknown> {
-  return {
-    request_id: decision.requestId === "" ? null : decision.requestId,
-    at: new Date(decision.at).toISOString(),
-    model: decision.model,
-    policy: decision.policy,
-    priority: decision.priority,
-    chosen: decision.chosen,
-    queue_ms: decision.queueMilliseconds,
-    candidates: decision.candidates,
-  };
-}
-
-function statsBody(stats: RecentStats): Record<string, unknown> {
-  return {
-    requests_per_second: stats.requestsPerSecond,
-    tokens_per_second: stats.tokensPerSecond,
-    time_to_first_token_ms: stats.timeToFirstTokenMilliseconds,
-    overhead_ms: stats.overheadMilliseconds,
-    cut_streams: stats.cutStreams,
   };
 }

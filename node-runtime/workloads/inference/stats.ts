@@ -1,7 +1,7 @@
 /** This node's request stats for the last minute, for the status page. The metrics have the full history. */
 import { LatencyHistogram } from "../../common/series.ts";
-import type { InferenceMetrics } from "./metrics.ts";
 import { SlidingWindowCounter } from "../../common/sliding-count.ts";
+import type { FinishedRequest } from "./metrics.ts";
 
 const windowSeconds = 60;
 const histograms = 6;
@@ -32,14 +32,6 @@ class RollingLatency {
   }
 }
 
-export interface RecentStats {
-  requestsPerSecond: number;
-  tokensPerSecond: number;
-  timeToFirstTokenMilliseconds: { p50: number | null; p95: number | null };
-  overheadMilliseconds: { p50: number | null; p99: number | null };
-  cutStreams: number;
-}
-
 /** Called for every request. It is on the hot path, so it does not allocate. */
 export class RequestStats {
   readonly #now: () => number;
@@ -54,63 +46,30 @@ export class RequestStats {
   }
 
   /** Counts a finished request, regardless of its outcome. */
-  recordRequest(): void {
-    this.#requests.add(this.#now());
-  }
-
-  recordTokens(count: number): void {
-    this.#tokens.add(this.#now(), count);
-  }
-
-  /** Records the time from the request to the first chunk of its response. */
-  recordFirstToken(milliseconds: number): void {
-    this.#firstToken.record(milliseconds, this.#now());
-  }
-
-  /** Records the latency that the gateway added. */
-  recordOverhead(milliseconds: number): void {
-    this.#overhead.record(milliseconds, this.#now());
+  recordRequest({ outputTokens, firstTokenMilliseconds, overheadMilliseconds }: FinishedRequest): void {
+    const now = this.#now();
+    this.#requests.add(now);
+    if (outputTokens > 0) this.#tokens.add(now, outputTokens);
+    if (firstTokenMilliseconds !== null) this.#firstToken.record(firstTokenMilliseconds, now);
+    if (overheadMilliseconds !== null) this.#overhead.record(overheadMilliseconds, now);
   }
 
   recordInterruption(): void {
     this.#cutStreams.add(this.#now());
   }
 
-  read(): RecentStats {
+  /** Returns the stats as the API reports them. */
+  read() {
     const now = this.#now();
     return {
-      requestsPerSecond: this.#requests.sum(now) / windowSeconds,
-      tokensPerSecond: this.#tokens.sum(now) / windowSeconds,
-      timeToFirstTokenMilliseconds: {
+      requests_per_second: this.#requests.sum(now) / windowSeconds,
+      tokens_per_second: this.#tokens.sum(now) / windowSeconds,
+      time_to_first_token_ms: {
         p50: this.#firstToken.percentile(0.5, now),
         p95: this.#firstToken.percentile(0.95, now),
       },
-      overheadMilliseconds: { p50: this.#overhead.percentile(0.5, now), p99: this.#overhead.percentile(0.99, now) },
-      cutStreams: this.#cutStreams.sum(now),
+      overhead_ms: { p50: this.#overhead.percentile(0.5, now), p99: this.#overhead.percentile(0.99, now) },
+      cut_streams: this.#cutStreams.sum(now),
     };
   }
-}
-
-/**
- * Records each request when it finishes.
- * @returns an unsubscribe function
- */
-export function trackRequests(
-  stats: RequestStats,
-  requests: Pick<InferenceMetrics, "onFinished" | "onInterrupted">,
-): () => void {
-  const unsubscribers = [
-    requests.onFinished(({ outputTokens, firstTokenMilliseconds, overheadMilliseconds }) => {
-      stats.recordRequest();
-      if (outputTokens > 0) stats.recordTokens(outputTokens);
-      if (firstTokenMilliseconds !== null) stats.recordFirstToken(firstTokenMilliseconds);
-      if (overheadMilliseconds !== null) stats.recordOverhead(overheadMilliseconds);
-    }),
-    requests.onInterrupted(() => {
-      stats.recordInterruption();
-    }),
-  ];
-  return () => {
-    for (const unsubscribe of unsubscribers) unsubscribe();
-  };
 }

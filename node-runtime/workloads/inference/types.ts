@@ -134,38 +134,6 @@ export type SchedulingQuery = Pick<
   "model" | "loadOptions" | "prefix" | "exclude" | "oneBuild" | "ollamaOnly"
 >;
 
-/** Explains why a backend was or was not chosen. */
-export interface Candidate {
-  backend: BackendId;
-  tier: number;
-  /** Higher is better; null if the backend was excluded. */
-  score: number | null;
-  /** Score components by name; empty if there is no score. */
-  parts: Readonly<Record<string, number>>;
-  /** Short reason for the exclusion; null if the backend was not excluded. */
-  excluded: string | null;
-}
-
-/** A scheduling decision, as returned by `explain`. */
-export interface Decision {
-  requestId: string;
-  /** Milliseconds since the epoch. */
-  at: number;
-  model: string;
-  policy: string;
-  priority: Priority;
-  chosen: BackendId | null;
-  queueMilliseconds: number;
-  candidates: readonly Candidate[];
-}
-
-/** Omitted fields match every decision. */
-export interface DecisionFilter {
-  requestId?: string | undefined;
-  mayUse?: (model: string) => boolean;
-  limit?: number;
-}
-
 /** The outcome of a request, as it reflects on the backend. */
 export type Outcome =
   | { kind: "answered"; firstTokenMilliseconds: number | null }
@@ -208,10 +176,6 @@ export interface Scheduler {
   availability(query: SchedulingQuery): "now" | "later" | "never";
   /** Takes one retry from the retry budget. Returns false if the budget is exhausted. */
   tryAcquireRetry(): boolean;
-  /** Returns the decision that the scheduler would take now, without side effects. */
-  explain(request: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision;
-  /** Returns the latest decisions, newest first. */
-  decisions(filter?: DecisionFilter): readonly Decision[];
   readonly queued: number;
 }
 

@@ -33,7 +33,7 @@ test("every model route is forwarded between nodes byte for byte, metered, and e
   const remote = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
   const gateway = await startGateway(t, { nodeId: "node-2", joinToken, backends: [remote] });
   const finished: FinishedRequest[] = [];
-  gateway.requests.onFinished((request) => finished.push(request));
+  gateway.stats.recordRequest = (request) => finished.push(request);
   const body = '{"model": "tiny", "stream": false, "unknown": {"seed": 9007199254740993}}';
   for (const { path } of modelRoutes) {
     const { status, text } = await post(gateway, path, body);
@@ -117,7 +117,7 @@ test("accepts a zstd body up to the size limit, and rejects a background respons
 test("charges a failure that the request may have caused, but not a rejection", async (t) => {
   const { server, gateway } = await start(t, json({}));
   const charged: [status: number, charged: boolean][] = [];
-  gateway.requests.onFinished(({ code, inputTokens }) => charged.push([code, inputTokens > 0]));
+  gateway.stats.recordRequest = ({ code, inputTokens }) => charged.push([code, inputTokens > 0]);
   for (const status of [500, 400, 503]) {
     server.handler = json({ error: "error parsing tool call" }, status);
     await post(gateway, "/api/chat", { model: "tiny", messages, stream: false });

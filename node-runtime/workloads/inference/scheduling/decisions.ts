@@ -3,15 +3,23 @@
  * thousand requests would reach the old generation, which only a full, blocking GC frees.
  */
 import { RingBuffer } from "../../../common/series.ts";
+import type { Decision } from "../routes.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
-import type { Candidate, Decision, PlacementRequest, Priority, DecisionFilter } from "../types.ts";
+import type { PlacementRequest, Priority } from "../types.ts";
 import type { Evaluation } from "./evaluate.ts";
 import type { Exclusion } from "./exclusions.ts";
 import { affinityBonus, loadCost, loadedBonus } from "./score.ts";
 
 const maxDecisions = 1_000;
 const valuesPerBackend = 6;
+
+/** Omitted fields match every decision. */
+export interface DecisionFilter {
+  requestId?: string | undefined;
+  mayUse?: (model: string) => boolean;
+  limit?: number;
+}
 
 export interface DecisionInput {
   request: Pick<PlacementRequest, "requestId" | "model" | "priority">;
@@ -62,18 +70,18 @@ class DecisionRecord {
 
   read(): Decision {
     return {
-      requestId: this.requestId,
-      at: this.#at,
+      request_id: this.requestId === "" ? null : this.requestId,
+      at: new Date(this.#at).toISOString(),
       model: this.model,
       policy: this.#policy,
       priority: this.#priority,
       chosen: this.#holders[this.#chosen]?.id ?? null,
-      queueMilliseconds: this.#queueMilliseconds,
+      queue_ms: this.#queueMilliseconds,
       candidates: this.#holders.map((backend, index) => this.#candidate(backend, index)),
     };
   }
 
-  #candidate({ id: backend, tier }: LiveBackend, index: number): Candidate {
+  #candidate({ id: backend, tier }: LiveBackend, index: number): Decision["candidates"][number] {
     const values = this.#values.slice(valuesPerBackend * index, valuesPerBackend * (index + 1));
     const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = values;
     const excluded = this.#exclusions[index] ?? null;

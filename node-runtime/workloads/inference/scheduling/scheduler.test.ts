@@ -62,7 +62,7 @@ describe("a request", () => {
     assert.equal(scheduler.decisions().length, 1_000);
     const [last, ...older] = scheduler.decisions({ limit: 3 });
     assert.deepEqual(
-      older.map(({ requestId }) => requestId),
+      older.map((decision) => decision.request_id),
       ["999", "998"],
     );
     assert.deepEqual(

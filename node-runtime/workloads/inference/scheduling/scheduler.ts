@@ -6,20 +6,12 @@ import { inferenceMetrics } from "@quorumkit/schema";
 import { RetryBudget, windowSeconds } from "../../../common/retrier.ts";
 import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 import type { TypedCounter, HistogramSeries } from "../../../metrics/metrics.ts";
+import type { Decision } from "../routes.ts";
 import { getBuild } from "../fleet/catalog.ts";
 import type { ClusterFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
-import type {
-  Decision,
-  DecisionFilter,
-  InferenceContext,
-  Placement,
-  PlacementRequest,
-  Priority,
-  Scheduler,
-  SchedulingQuery,
-} from "../types.ts";
-import { type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts";
+import type { InferenceContext, Placement, PlacementRequest, Priority, Scheduler, SchedulingQuery } from "../types.ts";
+import { type DecisionFilter, type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts";
 import {
   nearestModels,
   NoBackendError,
@@ -133,6 +125,7 @@ export class RequestScheduler implements Scheduler {
     return allowed;
   }
 
+  /** Returns the decision that the scheduler would take now, without side effects. */
   explain({ model, prefix, priority }: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision {
     const holders = this.#evaluate({
       model,
@@ -145,6 +138,7 @@ export class RequestScheduler implements Scheduler {
     return explainDecision(this.#toDecisionInput({ requestId: "", model, priority }, holders, 0));
   }
 
+  /** Returns the latest decisions, newest first. */
   decisions(filter: DecisionFilter = {}): readonly Decision[] {
     return this.#log.latest(filter);
   }

@@ -19,6 +19,7 @@ import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { Store } from "../../../store/store.ts";
 import type { PeerTransport } from "../../workload.ts";
 import { liveSettings } from "../../live-settings.ts";
+import { RequestStats } from "../stats.ts";
 import { registerInferenceApi } from "../api/index.ts";
 import { buildCatalog } from "../fleet/catalog.ts";
 import { modelKey, withTag } from "../model-name.ts";
@@ -221,17 +222,6 @@ function testScheduler(fleet: Fleet): TestScheduler {
       scheduler.budget -= 1;
       return scheduler.budget >= 0;
     },
-    explain: () => ({
-      requestId: "",
-      at: 0,
-      model: "",
-      policy: "test",
-      priority: "normal",
-      chosen: "",
-      queueMilliseconds: 0,
-      candidates: [],
-    }),
-    decisions: () => [],
   };
   return scheduler;
 }
@@ -255,7 +245,7 @@ export interface Gateway {
   fleet: TestFleet;
   scheduler: TestScheduler;
   metrics: Metrics;
-  requests: InferenceMetrics;
+  stats: RequestStats;
   quotas: Quotas;
   records: Record<string, unknown>[];
   loads: [string, number][];
@@ -272,7 +262,8 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const config = readConfig({ system: "ollamamax", node: { id: nodeId }, ...wire });
   const { log, records } = recordingLog();
   const metrics = new Metrics("ollama_");
-  const requests = new InferenceMetrics(metrics, () => config.inference.genAiMetrics);
+  const stats = new RequestStats(now);
+  const requests = new InferenceMetrics(metrics, () => config.inference.genAiMetrics, stats);
   const quotas = new Quotas(store, now);
   const signer =
     joinToken === undefined ? undefined : new PeerSigner({ nodeId, cluster: "test", token: joinToken, now });
@@ -353,7 +344,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     app.server.closeAllConnections();
     await app.close();
   });
-  return { url, app, fleet, scheduler, metrics, requests, quotas, records, loads, left, serving };
+  return { url, app, fleet, scheduler, metrics, stats, quotas, records, loads, left, serving };
 }
 
 function readConfig(wire: Record<string, unknown>): NodeConfig {
