@@ -2,8 +2,7 @@
 import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatSize } from "../../common/format-size.ts";
-import { checkConfig } from "../../config/load.ts";
-import { requestNode, type NodeRequest } from "../../cluster/local-node-client.ts";
+import { loadNodeConfig, type NodeRequest, requestNode } from "../../cluster/local-node-client.ts";
 import {
   type Cell,
   CommandError,
@@ -13,129 +12,61 @@ import {
   type Output,
   printResult,
 } from "../../common/command-output.ts";
-import { formatProblems } from "../../config/problems.ts";
+import { backendsResponse, drainResponse, modelsResponse } from "./routes.ts";
 
-const model = z.looseObject({
-  name: z.string(),
-  digest: z.string(),
-  size: z.number(),
-  loaded: z.looseObject({ size_vram: z.number(), expires_at: z.string() }).nullable(),
-});
+const base = "/api/v1/inference";
 
-const backend = z.looseObject({
-  id: z.string(),
-  node_id: z.string(),
-  name: z.string(),
-  url: z.string(),
-  // Nodes of earlier releases report neither.
-  api: z.string().optional(),
-  tier: z.number().optional(),
-  via: z.string(),
-  version: z.string().nullable(),
-  healthy: z.boolean(),
-  reason: z.string().nullable(),
-  draining: z.boolean(),
-  breaker: z.string(),
-  in_flight: z.number(),
-  load: z.number(),
-  max_concurrent: z.number(),
-  latency_ms: z.number().nullable(),
-  models: z.array(model),
-});
+/** Accepts the backends of other releases, which may lack fields or have further states. */
+const listedBackend = backendsResponse.shape.backends.element
+  .partial({ warmth: true, weight: true, local: true })
+  .extend({ api: z.string().optional(), tier: z.number().optional(), via: z.string(), breaker: z.string() });
+const listedModel = modelsResponse.shape.models.element.omit({ details: true });
 
-const backendsResponse = z.looseObject({ backends: z.array(backend) });
+export type ListedBackend = z.output<typeof listedBackend>;
+type ListedModel = z.output<typeof listedModel>;
 
-const modelsResponse = z.looseObject({
-  models: z.array(
-    z.looseObject({
-      name: z.string(),
-      digest: z.string(),
-      size: z.number(),
-      copies: z.array(
-        z.looseObject({
-          backend: z.string(),
-          node_id: z.string(),
-          loaded: z.boolean(),
-          digest: z.string(),
-          build: z.string().optional(),
-        }),
-      ),
-      reason: z.string().optional(),
-      wanted_copies: z.number(),
-    }),
-  ),
-});
-
-const drainResponse = z.looseObject({ id: z.string(), draining: z.boolean() });
-
-export type ListedBackend = z.infer<typeof backend>;
-
-export type ListedModel = z.infer<typeof modelsResponse>["models"][number];
-
-class InferenceClient {
-  readonly #config: NodeConfig;
-
-  constructor(config: NodeConfig) {
-    this.#config = config;
-  }
-
-  /** @throws CommandError */
-  async backends(): Promise<ListedBackend[]> {
-    return (await this.#request({ method: "GET", path: "/api/v1/inference/backends" }, backendsResponse)).backends;
-  }
-
-  /** @throws CommandError */
-  async models(): Promise<ListedModel[]> {
-    return (await this.#request({ method: "GET", path: "/api/v1/inference/models" }, modelsResponse)).models;
-  }
-
-  /**
-   * Starts or ends a drain.
-   * @throws CommandError
-   */
-  async setDraining(
-    { node_id: node, name }: Pick<ListedBackend, "node_id" | "name">,
-    draining: boolean,
-  ): Promise<void> {
-    const [owner, own] = [node, name].map(encodeURIComponent);
-    const path = `/api/v1/inference/backends/${owner ?? ""}/${own ?? ""}/${draining ? "drain" : "undrain"}`;
-    await this.#request({ method: "POST", path }, drainResponse);
-  }
-
-  async #request<Body>(request: NodeRequest, schema: z.ZodType<Body>): Promise<Body> {
-    const { status, body } = await requestNode(this.#config, request);
-    if (status !== 200) {
-      const detail = typeof body["detail"] === "string" ? body["detail"] : `the node responded with ${status}`;
-      throw new CommandError(detail, exitCode.failure, { problem: body });
-    }
-    const read = schema.safeParse(body);
-    if (read.success) return read.data;
-    const [problem] = read.error.issues;
-    const where = problem === undefined || problem.path.length === 0 ? "its structure" : problem.path.join(".");
-    const message = `the response to ${request.path} is not in the format that this version expects (${where}); check that the node and the CLI have the same version`;
-    throw new CommandError(message, exitCode.failure);
-  }
+/** @throws CommandError */
+async function listBackends(config: NodeConfig): Promise<ListedBackend[]> {
+  const schema = z.object({ backends: z.array(listedBackend) });
+  return (await callNode(config, { method: "GET", path: `${base}/backends` }, schema)).backends;
 }
 
-/**
- * Creates a client for the node in the config files.
- * @throws ConfigError if the files are invalid; CommandError if the node runs a different workload
- */
-async function createInferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
-  const { config, warnings } = await checkConfig({ file: files, environment: process.env });
-  if (warnings.length > 0) output.err(formatProblems(output, warnings));
+/** @throws CommandError */
+async function setDraining(config: NodeConfig, id: string, draining: boolean): Promise<void> {
+  const path = `${base}/backends/${id.split("/").map(encodeURIComponent).join("/")}/${draining ? "drain" : "undrain"}`;
+  await callNode(config, { method: "POST", path }, drainResponse);
+}
+
+/** Returns the body as it is, because `--json` also prints the fields that the schema lacks. */
+async function callNode<Body>(config: NodeConfig, request: NodeRequest, schema: z.ZodType<Body>): Promise<Body> {
+  const { status, body } = await requestNode(config, request);
+  if (status !== 200) {
+    const detail = typeof body["detail"] === "string" ? body["detail"] : `the node responded with ${status}`;
+    throw new CommandError(detail, exitCode.failure, { problem: body });
+  }
+  const read = schema.safeParse(body);
+  if (read.success) return { ...read.data, ...body };
+  const [problem] = read.error.issues;
+  const where = problem === undefined || problem.path.length === 0 ? "its structure" : problem.path.join(".");
+  const message = `the response to ${request.path} is not in the format that this version expects (${where}); check that the node and the CLI have the same version`;
+  throw new CommandError(message, exitCode.failure);
+}
+
+/** @throws ConfigError if the files are invalid; CommandError if the node runs a different workload */
+async function loadInferenceConfig(files: readonly string[], output: Output): Promise<NodeConfig> {
+  const config = await loadNodeConfig(files, output);
   const { workload } = systems[config.system];
   if (workload !== "inference") {
     const message = `${config.node.id} runs the system ${config.system} with the workload ${workload}: only nodes of the system ollamamax have model servers`;
     throw new CommandError(message, exitCode.failure, { system: config.system });
   }
-  return new InferenceClient(config);
+  return config;
 }
 
 /** @throws ConfigError, CommandError */
 export async function backendsCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
-  const client = await createInferenceClient(files, output);
-  const backends = await client.backends();
+  const config = await loadInferenceConfig(files, output);
+  const backends = await listBackends(config);
   printResult(output, { ok: true, backends }, describeBackends(backends, output));
 }
 
@@ -187,8 +118,9 @@ function formatState({ healthy, draining }: ListedBackend): Cell {
 
 /** @throws ConfigError, CommandError */
 export async function modelsCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
-  const client = await createInferenceClient(files, output);
-  const models = await client.models();
+  const config = await loadInferenceConfig(files, output);
+  const schema = z.object({ models: z.array(listedModel) });
+  const { models } = await callNode(config, { method: "GET", path: `${base}/models` }, schema);
   printResult(output, { ok: true, models }, describeModels(models, output));
 }
 
@@ -241,10 +173,10 @@ const maxSuggestions = 10;
 
 /** @throws ConfigError; CommandError if there is no such model server or the node rejects the request */
 export async function drainCommand({ config: files, name, draining }: DrainOptions, output: Output): Promise<void> {
-  const client = await createInferenceClient(files, output);
-  const backends = await client.backends();
+  const config = await loadInferenceConfig(files, output);
+  const backends = await listBackends(config);
   if (!draining && mayBeRemovedBackend(name, backends)) {
-    await client.setDraining(parseBackendId(name), false);
+    await setDraining(config, name, false);
     printResult(
       output,
       { ok: true, backends: [{ id: name, draining }] },
@@ -256,7 +188,7 @@ export async function drainCommand({ config: files, name, draining }: DrainOptio
   const done: string[] = [];
   for (const backend of chosen) {
     try {
-      await client.setDraining(backend, draining);
+      await setDraining(config, backend.id, draining);
     } catch (error) {
       if (!(error instanceof CommandError) || done.length === 0) throw error;
       const message = `${backend.id}: ${error.message} (already done: ${done.join(", ")})`;
@@ -275,11 +207,6 @@ export async function drainCommand({ config: files, name, draining }: DrainOptio
 /** Whether the name may belong to a drained model server that no node announces any more. */
 function mayBeRemovedBackend(name: string, backends: readonly ListedBackend[]): boolean {
   return /^[^/]+\/[^/]+$/.test(name) && !backends.some(({ id }) => id === name);
-}
-
-function parseBackendId(id: string): { node_id: string; name: string } {
-  const [node = "", name = ""] = id.split("/");
-  return { node_id: node, name };
 }
 
 /**

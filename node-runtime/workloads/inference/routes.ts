@@ -153,7 +153,7 @@ const backendParams = z.object({
   name: z.string().min(1).max(63),
 });
 
-const drainResponse = z.object({ id: backendId, draining: z.boolean() });
+export const drainResponse = z.object({ id: backendId, draining: z.boolean() });
 
 export const statsResponse = z
   .object({
