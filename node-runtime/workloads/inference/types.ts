@@ -100,11 +100,7 @@ export interface Backend extends AnnouncedBackend {
   inFlight: number;
   /** In-flight requests from all nodes, as last reported by its node; at least `inFlight`. */
   load: number;
-  /** Exponentially weighted time to first token, in milliseconds; null before the first response. */
-  latencyMilliseconds: number | null;
   breaker: "closed" | "open" | "half-open";
-  /** Slow-start factor for its weight after a recovery, from 0 to 1. */
-  warmth: number;
 }
 
 /** Queued requests are served in this order. */

@@ -37,6 +37,7 @@ import {
   rankHolders,
   requireSome,
   sortBackends,
+  toBackend,
 } from "./targets.ts";
 
 interface ModelChange {
@@ -152,12 +153,7 @@ export class ModelChanges {
     const chooseTargets = async (candidates: readonly Inventory[], inventories: readonly Inventory[]) => {
       const able = candidates.filter(({ reached }) => reached);
       const holders = await this.#withSource(able, inventories, source, request, "reject");
-      return requireSome(
-        sortBackends(
-          holders.map(({ backend }) => backend),
-          model,
-        ),
-      );
+      return requireSome(sortBackends(holders.map(toBackend), model));
     };
     respond(request, reply, undefined, (response) =>
       replaceModel(this.#deps, { model, outgoing, response, origin: "client", chooseTargets }),
@@ -194,11 +190,7 @@ export class ModelChanges {
     if (holders !== undefined) {
       const found = able.filter((inventory) => holders.includes(inventory));
       const detail = `the model servers that have '${withTag(source)}' are down, or their model filters exclude the new name`;
-      requireSome(
-        found.map(({ backend }) => backend),
-        detail,
-      );
-      return found;
+      return requireSome(found, detail);
     }
     // A backend may also have a superseded copy, or one that its filter hides.
     const isKnown = record !== undefined || all.some((inventory) => findCopies(inventory, source).length > 0);

@@ -93,10 +93,10 @@ export function sortBackends(backends: readonly Backend[], model: string): Backe
 }
 
 /** @throws ApiProblem no-backend if the list is empty */
-export function requireSome(
-  [first, ...rest]: readonly Backend[],
+export function requireSome<Item>(
+  [first, ...rest]: readonly Item[],
   detail = "no model server is available; try again",
-): Targets {
+): [Item, ...Item[]] {
   if (first !== undefined) return [first, ...rest];
   throw inferenceProblem("no-backend", detail, { headers: { "retry-after": "5" } });
 }
@@ -121,6 +121,6 @@ function holds(inventory: Inventory, model: string): boolean {
   return findCopies(inventory, model).length > 0;
 }
 
-function toBackend({ backend }: { backend: Backend }): Backend {
+export function toBackend({ backend }: { backend: Backend }): Backend {
   return backend;
 }

@@ -51,12 +51,6 @@ export class BreakerProber {
       return;
     }
     if (!backend.beginProbe()) return;
-    let succeeded: boolean;
-    try {
-      succeeded = await this.#options.probe(backend, this.#stop.signal);
-    } catch {
-      succeeded = false;
-    }
-    backend.endProbe(succeeded);
+    backend.endProbe(await this.#options.probe(backend, this.#stop.signal).catch(() => false));
   }
 }

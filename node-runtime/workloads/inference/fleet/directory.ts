@@ -79,33 +79,19 @@ interface MergedBackend {
  * server agree.
  */
 export function mergeBackends(own: readonly AnnouncedBackend[], others: Iterable<KnownBackend>): MergedBackend[] {
-  const groups = new Map<string, { backend: AnnouncedBackend; local: boolean; gone: boolean }[]>();
-  const add = (backend: AnnouncedBackend, local: boolean, gone: boolean) => {
-    const key = getServerKey(backend);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [{ backend, local, gone }]);
-    else group.push({ backend, local, gone });
-  };
-  for (const backend of own) add(backend, true, false);
-  for (const { backend, gone } of others) add(backend, false, gone);
-  const merged = [...groups].map(([key, group]): MergedBackend | undefined => {
-    group.sort((a, b) => compareIds(a.backend.id, b.backend.id));
-    const chosen = group.find(({ local }) => local) ?? group.find(({ backend }) => backend.healthy) ?? group[0];
-    return chosen === undefined
-      ? undefined
-      : {
-          key,
-          announced: chosen.backend,
-          local: chosen.local,
-          gone: chosen.gone,
-          ids: group.map(({ backend }) => backend.id),
-        };
+  const all = [
+    ...own.map((announced) => ({ announced, local: true, gone: false })),
+    ...Array.from(others, ({ backend, gone }) => ({ announced: backend, local: false, gone })),
+  ].sort(compareIds);
+  const merged = [...Map.groupBy(all, ({ announced }) => getServerKey(announced))].flatMap(([key, group]) => {
+    const chosen = group.find(({ local }) => local) ?? group.find(({ announced }) => announced.healthy) ?? group[0];
+    return chosen === undefined ? [] : [{ ...chosen, key, ids: group.map(({ announced }) => announced.id) }];
   });
-  return merged.filter((backend) => backend !== undefined).sort((a, b) => compareIds(a.announced.id, b.announced.id));
+  return merged.sort(compareIds);
 }
 
-function compareIds(a: BackendId, b: BackendId): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+function compareIds(a: { announced: AnnouncedBackend }, b: { announced: AnnouncedBackend }): number {
+  return a.announced.id < b.announced.id ? -1 : a.announced.id > b.announced.id ? 1 : 0;
 }
 
 /** Tracks drained backends as keys in the store, visible to every node. */

@@ -12,7 +12,7 @@ import type {
   Fleet,
   InferenceContext,
   ModelCopy,
-  Outcome,
+  Placement,
   Runner,
 } from "../types.ts";
 import { registerFleetMetrics } from "../metrics.ts";
@@ -55,13 +55,9 @@ export interface FleetOptions extends Pick<InferenceContext, "nodeId" | "setting
 }
 
 /** A slot on a local backend for a request that another node forwarded. */
-interface ForwardedSlot {
+interface ForwardedSlot extends Pick<Placement, "recordChunk" | "release"> {
   /** In-flight requests on the backend, including this one. */
   readonly load: number;
-  /** Called for each chunk of a successful response. */
-  readonly recordChunk: () => void;
-  /** Must be called exactly once. */
-  readonly release: (outcome: Outcome) => void;
 }
 
 export class ClusterFleet implements Fleet {

@@ -126,23 +126,16 @@ export class LiveBackend implements Backend {
    */
   update(announced: AnnouncedBackend, local: boolean): boolean {
     const before = this.healthy;
-    const { models, runners } = announced;
+    const { runners, ...fields } = announced;
+    const { models, healthy } = fields;
     const now = this.#now();
     if (models !== (this.models as typeof models | undefined)) this.memory.applyListing(models, now);
     if (runners !== undefined) this.memory.applyAnnounced(runners.loadOptions, now, this.#assumeLoadedFor);
     this.#reportedLoadingAt = runners?.loading === true ? (this.#reportedLoadingAt ?? now) : undefined;
-    const { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason, offersBlocks } =
-      announced;
-    Object.assign(this, { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason });
-    this.api = announced.api;
-    this.gpu = announced.gpu;
+    // An optional field that the announcement lacks must not keep its old value.
+    Object.assign(this, { superseded: undefined, filter: undefined, gpu: undefined }, fields);
     this.memory.alwaysLoaded = announced.api === "openai";
-    this.tier = announced.tier;
-    this.models = models;
-    this.superseded = announced.superseded;
-    this.filter = announced.filter;
     this.hash = serverHash(announced);
-    this.offersBlocks = offersBlocks;
     this.local = local;
     if (healthy && !before && this.#wasHealthy) {
       this.#recoveredAt = now;
@@ -171,6 +164,7 @@ export class LiveBackend implements Backend {
     return this.inFlight + this.passedOn + (now < this.#othersUntil ? this.#othersLoad : 0);
   }
 
+  /** Exponentially weighted time to first token; null before the first response. */
   get latencyMilliseconds(): number | null {
     return this.#latency.mean;
   }
@@ -180,6 +174,7 @@ export class LiveBackend implements Backend {
     return this.#latency.current(now, halfLife);
   }
 
+  /** Slow-start factor for its weight after a recovery, from 0 to 1. */
   get warmth(): number {
     return this.warmthAt(this.#now(), this.#settings().breaker.slowStart);
   }

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { InferenceContext } from "../types.ts";
-import { hasBlob, type Layer, parseLayers, installBlob, installManifest, removeLink } from "./files.ts";
+import { hasBlob, installBlob, installManifest, isLink, type Layer, parseLayers } from "./files.ts";
 import { fetchManifest, type FetchedManifest } from "./offers.ts";
 import { freeBytes, reservedBytes } from "./disk-space.ts";
 
@@ -107,7 +107,8 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
   );
   const fetched: { digest: string; path: string }[] = [];
   for (const { digest: block, sizeBytes } of missing) {
-    await removeLink(join(blocksDirectory, block));
+    // A symlink to a blob must be removed before the block can be stored at its path.
+    if (await isLink(join(blocksDirectory, block))) await rm(join(blocksDirectory, block), { force: true });
     const result = await p2p().fetchBlock({ digest: block, size: sizeBytes, providers }, signal);
     deps.onBytes(sizeBytes - result.resumedFrom);
     fetched.push({ digest: block, path: result.path });

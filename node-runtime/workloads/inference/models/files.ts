@@ -131,9 +131,8 @@ async function requireBlobs(modelsDirectory: string, layers: readonly Layer[]): 
   }
 }
 
-/** Removes a symlink to a blob, so that a block can be stored at its path. */
-export async function removeLink(path: string): Promise<void> {
-  if ((await lstat(path).catch(() => undefined))?.isSymbolicLink() === true) await rm(path, { force: true });
+export async function isLink(path: string): Promise<boolean> {
+  return (await lstat(path).catch(() => undefined))?.isSymbolicLink() === true;
 }
 
 async function createDirectories(directory: string): Promise<void> {
@@ -143,9 +142,5 @@ async function createDirectories(directory: string): Promise<void> {
 
 async function syncFile(path: string): Promise<void> {
   const file = await open(path, "r+");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await file.sync().finally(() => file.close());
 }

@@ -10,7 +10,7 @@ import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { withTag } from "../model-name.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { LocalBackend } from "./fleet-watch.ts";
-import { blobFile, parseLayers, manifestDigest, ManifestError, manifestFile } from "./files.ts";
+import { blobFile, isLink, manifestDigest, ManifestError, manifestFile, parseLayers } from "./files.ts";
 
 const manifestPath = "/api/v1/inference/models/manifest";
 
@@ -111,10 +111,6 @@ export class BlockOffers {
     await symlink(target, temporary);
     await rename(temporary, path);
   }
-}
-
-async function isLink(path: string): Promise<boolean> {
-  return (await lstat(path).catch(() => undefined))?.isSymbolicLink() === true;
 }
 
 /** A manifest that has the requested digest. */

@@ -18,7 +18,7 @@ const cancelled = new Error("the client disconnected");
 /** How long to drain a paused backend response before closing the connection. */
 const drainMilliseconds = 500;
 
-/** @typeParam Of the concrete attempt class, which is passed to the listener */
+/** @typeParam Self the concrete attempt class, which is passed to the listener */
 export abstract class Attempt<Self> implements Dispatcher.DispatchHandler {
   readonly #listener: ResponseListener<Self>;
   #controller: Dispatcher.DispatchController | undefined;
@@ -183,59 +183,46 @@ export async function pingBackend(client: BackendClient, backend: Backend, signa
  * @param throughNode always route through the backend's node
  * @throws BackendRequestError, or the abort reason of `signal`
  */
-export function callBackend(
+export async function callBackend(
   client: BackendClient,
   backend: Backend,
   request: BackendRequest,
   { throughNode = false, signal }: { throughNode?: boolean; signal?: AbortSignal } = {},
 ): Promise<BufferedResponse> {
-  return new Promise((resolve, reject) => {
-    const buffer = new ResponseBuffer(maxResponseBytes);
-    let status = 0;
-    let headers: IncomingHttpHeaders = {};
-    const end = (settle: () => void): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", onAbort);
-      settle();
-    };
-    const failWith = (reason: string): void => {
-      attempt.cancel();
-      end(() => {
-        reject(new BackendRequestError(`${backend.id}: ${reason}`));
-      });
-    };
-    const attempt = new PlainAttempt({
-      onHead: (_attempt, code, found) => {
-        status = code;
-        headers = found;
-      },
-      onData: (_attempt, chunk) => {
-        if (!buffer.push(chunk)) failWith("its response is too large");
-      },
-      onEnd: () => {
-        if (client.isFromNode(backend, headers, throughNode)) {
-          failWith(`its node responded with ${status}: ${buffer.bytes().toString().slice(0, 500)}`);
-          return;
-        }
-        const contentType = headers["content-type"] ?? "application/json; charset=utf-8";
-        end(() => {
-          resolve({ status, contentType, body: buffer.bytes() });
-        });
-      },
-      onFailed: (_attempt, error) => {
-        failWith(error.message);
-      },
-    });
-    const onAbort = (): void => {
-      attempt.cancel();
-      end(() => {
-        reject(signal?.reason instanceof Error ? signal.reason : new BackendRequestError(`${backend.id}: cancelled`));
-      });
-    };
-    const timer = setTimeout(() => {
-      failWith(`no response within ${callTimeoutMilliseconds} ms`);
-    }, callTimeoutMilliseconds);
-    signal?.addEventListener("abort", onAbort, { once: true });
-    client.send(backend, request, attempt, throughNode);
+  const { promise, resolve, reject } = Promise.withResolvers<BufferedResponse>();
+  const buffer = new ResponseBuffer(maxResponseBytes);
+  let status = 0;
+  let headers: IncomingHttpHeaders = {};
+  const failWith = (reason: string | Error): void => {
+    attempt.cancel();
+    reject(reason instanceof Error ? reason : new BackendRequestError(`${backend.id}: ${reason}`));
+  };
+  const attempt = new PlainAttempt({
+    onHead: (_attempt, code, found) => {
+      status = code;
+      headers = found;
+    },
+    onData: (_attempt, chunk) => {
+      if (!buffer.push(chunk)) failWith("its response is too large");
+    },
+    onEnd: () => {
+      const body = buffer.bytes();
+      if (client.isFromNode(backend, headers, throughNode))
+        failWith(`its node responded with ${status}: ${body.toString().slice(0, 500)}`);
+      else resolve({ status, contentType: headers["content-type"] ?? "application/json; charset=utf-8", body });
+    },
+    onFailed: (_attempt, error) => {
+      failWith(error.message);
+    },
+  });
+  const onAbort = (): void => {
+    failWith(signal?.reason instanceof Error ? signal.reason : "cancelled");
+  };
+  client.send(backend, request, attempt, throughNode);
+  const timer = setTimeout(failWith, callTimeoutMilliseconds, `no response within ${callTimeoutMilliseconds} ms`);
+  signal?.addEventListener("abort", onAbort, { once: true });
+  return promise.finally(() => {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", onAbort);
   });
 }

@@ -12,10 +12,6 @@ export class TimeoutSweeper {
   readonly #requests = new InFlightList<TimedRequest>();
   #timer: NodeJS.Timeout | undefined;
 
-  get size(): number {
-    return this.#requests.size;
-  }
-
   /** @returns the entry to pass to {@link remove} */
   add(request: TimedRequest): InFlightEntry<TimedRequest> {
     this.#timer ??= setInterval(() => {

@@ -1,17 +1,11 @@
 /** Errors for requests that cannot be scheduled. The messages are meant for clients. */
 import { nearest } from "@quorumkit/schema";
+import type { problemCodes } from "../problems.ts";
 import type { BackendId, Fleet } from "../types.ts";
-
-type SchedulingErrorCode =
-  | "unknown-model"
-  | "route-not-supported"
-  | "no-backend"
-  | "model-queue-full"
-  | "queue-timeout";
 
 /** The request could not be scheduled, and nothing was sent to a backend. */
 export abstract class SchedulingError extends Error {
-  abstract readonly code: SchedulingErrorCode;
+  abstract readonly code: keyof typeof problemCodes;
   /** When a retry is worthwhile; null if a retry cannot help. */
   readonly retryAfterSeconds: number | null;
 
@@ -26,21 +20,13 @@ interface SimilarModel {
   backends: readonly BackendId[];
 }
 
-/** No backend of the cluster has the model. */
+/** No backend of the cluster has the model. The API adds suggestions, because they depend on the key. */
 export class UnknownModelError extends SchedulingError {
   override readonly name = "UnknownModelError";
   readonly code = "unknown-model";
-  readonly model: string;
-  readonly nearest: readonly SimilarModel[];
 
-  constructor(model: string, nearest: readonly SimilarModel[]) {
-    const near = nearest.map(({ name, backends }) => `${name} (on ${backends.join(", ")})`).join(", ");
-    super(
-      `no model server has the model "${model}"${near === "" ? "; pull it first" : `; the closest matches are ${near}`}`,
-      null,
-    );
-    this.model = model;
-    this.nearest = nearest;
+  constructor(model: string) {
+    super(`no model server has the model "${model}"`, null);
   }
 }
 

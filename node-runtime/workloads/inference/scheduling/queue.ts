@@ -18,11 +18,11 @@ interface QueueEntry<Item> {
   readonly order: number;
 }
 
+/** By model. A Set keeps insertion order and removes any item in constant time. */
+type Lane<Item> = Map<string, Set<QueueEntry<Item>>>;
+
 export class RequestQueue<Item extends QueueItem> {
-  /** By priority, then by model. A Set keeps insertion order and removes any item in constant time. */
-  readonly #lanes: ReadonlyMap<Priority, Map<string, Set<QueueEntry<Item>>>> = new Map(
-    priorities.map((priority) => [priority, new Map<string, Set<QueueEntry<Item>>>()]),
-  );
+  readonly #lanes: Record<Priority, Lane<Item>> = { high: new Map(), normal: new Map(), low: new Map() };
   readonly #entries = new Map<Item, QueueEntry<Item>>();
   #order = 0;
 
@@ -31,15 +31,13 @@ export class RequestQueue<Item extends QueueItem> {
   }
 
   hasModel(model: string): boolean {
-    if (this.#entries.size === 0) return false;
-    for (const lane of this.#lanes.values()) if (lane.has(model)) return true;
-    return false;
+    return this.#entries.size > 0 && priorities.some((priority) => this.#lanes[priority].has(model));
   }
 
   add(item: Item): void {
     const entry = { item, order: (this.#order += 1) };
     this.#entries.set(item, entry);
-    const lane = this.#getLane(item);
+    const lane = this.#lanes[item.priority];
     const line = lane.get(item.model);
     if (line === undefined) lane.set(item.model, new Set([entry]));
     else line.add(entry);
@@ -50,7 +48,7 @@ export class RequestQueue<Item extends QueueItem> {
     const entry = this.#entries.get(item);
     if (entry === undefined) return false;
     this.#entries.delete(item);
-    const lane = this.#getLane(item);
+    const lane = this.#lanes[item.priority];
     const line = lane.get(item.model);
     line?.delete(entry);
     if (line?.size === 0) lane.delete(item.model);
@@ -68,7 +66,7 @@ export class RequestQueue<Item extends QueueItem> {
    */
   serve(attempt: (item: Item) => ServeResult, isAffected: (model: string) => boolean = () => true): void {
     const settled = new Set<string>();
-    for (const lane of this.#lanes.values()) {
+    for (const priority of priorities) {
       const lines = new Map<string, Iterator<QueueEntry<Item>>>();
       const heads = new Map<string, QueueEntry<Item>>();
       const advance = (model: string) => {
@@ -76,7 +74,7 @@ export class RequestQueue<Item extends QueueItem> {
         if (next === undefined || next.done === true) heads.delete(model);
         else heads.set(model, next.value);
       };
-      for (const [model, line] of lane) {
+      for (const [model, line] of this.#lanes[priority]) {
         if (settled.has(model) || !isAffected(model)) continue;
         lines.set(model, line.values());
         advance(model);
@@ -89,12 +87,6 @@ export class RequestQueue<Item extends QueueItem> {
         } else advance(item.model);
       }
     }
-  }
-
-  #getLane({ priority }: Item): Map<string, Set<QueueEntry<Item>>> {
-    const lane = this.#lanes.get(priority);
-    if (lane === undefined) throw new RangeError(`unknown priority ${priority}`);
-    return lane;
   }
 }
 

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { modelCopy, runner } from "../fleet/testing/fixtures.ts";
 import type { Placement, Priority } from "../types.ts";
-import { NoBackendError, QueueFullError, QueueTimeoutError, UnknownModelError } from "./errors.ts";
+import { nearestModels, NoBackendError, QueueFullError, QueueTimeoutError, UnknownModelError } from "./errors.ts";
 import { createScheduler, request } from "./testing/scheduler.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: 10 } as const;
@@ -133,7 +133,7 @@ describe("a request", () => {
 
   it("for an unknown model is rejected with the most similar names and their backends", async (test) => {
     const models = [modelCopy("llama3:latest"), modelCopy("llama3:8b"), modelCopy("qwen:0.5b")];
-    const { scheduler } = createScheduler(test, [{ id: "node-1/local", models }, { id: "node-2/local" }]);
+    const { scheduler, fleet } = createScheduler(test, [{ id: "node-1/local", models }, { id: "node-2/local" }]);
     for (const [requested, wanted] of [
       ["llama3:70b", ["llama3:8b", "llama3:latest"]],
       ["lama3:latest", ["llama3:latest", "llama3:8b"]],
@@ -142,12 +142,16 @@ describe("a request", () => {
       const error: unknown = await scheduler.place(request({ model: requested })).catch((reason: unknown) => reason);
       assert.ok(error instanceof UnknownModelError);
       assert.equal(error.code, "unknown-model");
-      assert.deepEqual(error.nearest.map(({ name }) => name).sort(), wanted.toSorted(), requested);
+      assert.deepEqual(
+        nearestModels(requested, fleet)
+          .map(({ name }) => name)
+          .sort(),
+        wanted.toSorted(),
+        requested,
+      );
     }
-    await assert.rejects(
-      scheduler.place(request({ model: "llama3:70b" })),
-      /llama3:latest \(on node-1\/local, node-2\/local\)/,
-    );
+    const latest = nearestModels("llama3:70b", fleet).find(({ name }) => name === model);
+    assert.deepEqual(latest?.backends, ["node-1/local", "node-2/local"]);
   });
 
   it("that no backend can take is rejected immediately, with the reasons and a retry delay", async (test) => {

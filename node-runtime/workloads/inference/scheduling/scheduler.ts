@@ -13,7 +13,6 @@ import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceContext, Placement, PlacementRequest, Priority, Scheduler, SchedulingQuery } from "../types.ts";
 import { type DecisionFilter, type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts";
 import {
-  nearestModels,
   NoBackendError,
   OllamaRouteError,
   QueueFullError,
@@ -23,7 +22,7 @@ import {
 } from "./errors.ts";
 import { evaluate, Evaluation } from "./evaluate.ts";
 import { AffinityCache } from "./affinity-cache.ts";
-import { RequestQueue, type ServeResult } from "./queue.ts";
+import { type QueueItem, RequestQueue, type ServeResult } from "./queue.ts";
 
 const rateSeconds = 10;
 const retrySeconds = 60;
@@ -31,14 +30,11 @@ const maxRetryAfterSeconds = 60;
 const noneExcluded: ReadonlySet<string> = new Set();
 
 interface SchedulerOptions extends Pick<InferenceContext, "settings" | "metrics" | "now"> {
-  fleet: Pick<ClusterFleet, "holders" | "served" | "models" | "onChange" | "onSlotFreed">;
+  fleet: Pick<ClusterFleet, "holders" | "served" | "onChange" | "onSlotFreed">;
 }
 
 /** A queued request. */
-interface Waiter {
-  readonly model: string;
-  readonly priority: Priority;
-  readonly picky: boolean;
+interface Waiter extends QueueItem {
   readonly request: PlacementRequest;
   readonly since: number;
   readonly resolve: (placement: Placement) => void;
@@ -210,9 +206,9 @@ export class RequestScheduler implements Scheduler {
     holders: readonly LiveBackend[],
     waited: number,
   ): SchedulingError | undefined {
-    const { fleet, settings } = this.#options;
+    const { settings } = this.#options;
     const { model } = request;
-    if (holders.length === 0) return new UnknownModelError(model, nearestModels(model, fleet));
+    if (holders.length === 0) return new UnknownModelError(model);
     if (request.ollamaOnly && holders.every(({ api }) => api !== "ollama")) return new OllamaRouteError(model);
     const { maxLength } = settings().queue;
     const full = waited === 0 && this.#queue.length >= maxLength;

@@ -128,11 +128,9 @@ export function backend(fields: Partial<Backend> & { url: string }): Backend {
     draining: false,
     inFlight: 0,
     load: 0,
-    latencyMilliseconds: null,
     api: "ollama",
     tier: 1,
     breaker: "closed",
-    warmth: 1,
     ...fields,
   };
 }
@@ -198,7 +196,7 @@ function testScheduler(fleet: Fleet): TestScheduler {
       scheduler.asked.push(request);
       if (scheduler.refusal !== undefined) return Promise.reject(scheduler.refusal);
       const holders = fleet.holders(request.model);
-      if (holders.length === 0) return Promise.reject(new UnknownModelError(request.model, []));
+      if (holders.length === 0) return Promise.reject(new UnknownModelError(request.model));
       const chosen = holders.find(({ id, healthy }) => healthy && !request.exclude.has(id) && !busy.has(id));
       if (chosen === undefined) return Promise.reject(new NoBackendError(request.model, {}, 5));
       let released = false;

@@ -4,14 +4,14 @@
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Logger } from "pino";
 import { z } from "zod";
-import { Loop } from "../../../common/loop.ts";
-import type { Quotas } from "../../../http/access/quotas.ts";
+import { Mutex } from "../../../common/mutex.ts";
+import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import { dayMilliseconds, SharedCounter, toUtcDay } from "../../../http/access/shared-counter.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import { pagesBetween } from "../../../store/pages.ts";
 import type { Store } from "../../../store/store.ts";
+import type { InferenceContext } from "../types.ts";
 
 /** Keys of the totals: `inference/usage/<day>/<API key>`. */
 const prefix = "inference/usage/";
@@ -45,19 +45,15 @@ interface Account {
   batch: { id: string; usage: Usage } | undefined;
 }
 
-interface UsageLedgerOptions {
-  nodeId: string;
+interface UsageLedgerOptions extends Pick<InferenceContext, "nodeId" | "quotas" | "log" | "now"> {
   store: Pick<Store, "txn" | "range">;
-  quotas: Pick<Quotas, "releaseLeases">;
-  log: Pick<Logger, "warn">;
-  now: () => number;
 }
 
 export class UsageLedger {
   readonly #options: UsageLedgerOptions;
   /** By days since the epoch, then by the name of the API key. */
   readonly #accounts = new Map<number, Map<string, Account>>();
-  #flushing: Promise<unknown> = Promise.resolve();
+  readonly #flushMutex = new Mutex();
   #loop: Loop | undefined;
 
   constructor(options: UsageLedgerOptions) {
@@ -67,10 +63,7 @@ export class UsageLedger {
   start(): void {
     this.#loop ??= new Loop({
       round: () => this.flush().then(() => flushMilliseconds),
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures > 1) return;
-        this.#options.log.warn({ err: error }, "cannot save the usage of API keys; it is kept in memory until then");
-      },
+      onError: logFirstFailure(this.#options.log, "cannot save the usage of API keys; it is kept in memory until then"),
       backoffMilliseconds: { first: 1_000, most: flushMilliseconds },
     });
   }
@@ -97,9 +90,7 @@ export class UsageLedger {
    * @throws store errors; the counts are then kept
    */
   flush(): Promise<void> {
-    const flushed = this.#flushing.then(() => this.#flushAll());
-    this.#flushing = flushed.catch(() => undefined);
-    return flushed;
+    return this.#flushMutex.runExclusive(() => this.#flushAll());
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Fake fleets for the tests in this folder. */
-import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import { testConfig } from "../../../../node/testing/in-process-node.ts";
+import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import { buildCatalog } from "../../fleet/catalog.ts";
 import type { Backend, Fleet, ModelCopy } from "../../types.ts";
 
@@ -50,9 +50,7 @@ export function fakeBackend(id: string, overrides: Partial<Backend> = {}): Backe
     draining: false,
     inFlight: 0,
     load: 0,
-    latencyMilliseconds: null,
     breaker: "closed",
-    warmth: 1,
     ...overrides,
   };
 }

@@ -4,11 +4,12 @@ import { Metrics } from "../../../../metrics/metrics.ts";
 import { buildCatalog } from "../../fleet/catalog.ts";
 import type { LiveBackend } from "../../fleet/live-backend.ts";
 import { liveBackend, testSettings, type TestClock } from "../../fleet/testing/fixtures.ts";
-import type { AnnouncedBackend, PlacementRequest } from "../../types.ts";
+import type { AnnouncedBackend, Fleet, PlacementRequest } from "../../types.ts";
 import { RequestScheduler } from "../scheduler.ts";
 
 export interface SchedulerFixture {
   scheduler: RequestScheduler;
+  fleet: Pick<Fleet, "models" | "holders">;
   metrics: Metrics;
   clock: TestClock;
   backends: LiveBackend[];
@@ -57,7 +58,7 @@ export function createScheduler(
   test?.after(() => {
     scheduler.stop();
   });
-  return { scheduler, metrics, clock, backends, changed };
+  return { scheduler, fleet, metrics, clock, backends, changed };
 }
 
 let requests = 0;
