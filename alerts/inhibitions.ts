@@ -43,30 +43,30 @@ const inhibitedByLostQuorum = [
 ] as const satisfies readonly AlertName[];
 
 /** Recovery conditions, and the alerts that report them more precisely. */
-const conditions: readonly { condition: string; toldBy: readonly AlertName[] }[] = [
+const conditions: readonly { condition: string; reportedBy: readonly AlertName[] }[] = [
   // Without a quorum, few other conditions are detected, and none can be fixed before the quorum is back.
   {
     condition: "quorum-lost|process-crash|network-partition|slow-follower|deadlock|missing-copies",
-    toldBy: ["QuorumLost", "NoLeader"],
+    reportedBy: ["QuorumLost", "NoLeader"],
   },
-  { condition: "split-brain", toldBy: ["MultipleLeaders"] },
-  { condition: "state-divergence", toldBy: ["StateDiffers"] },
-  { condition: "process-crash|slow-follower", toldBy: ["NodeDown", "NodeRestarting", "EngineDown"] },
-  { condition: "resource-exhaustion", toldBy: ["DiskSpace", "MemoryUsage", "QuotaUsage", "OpenFiles"] },
+  { condition: "split-brain", reportedBy: ["MultipleLeaders"] },
+  { condition: "state-divergence", reportedBy: ["StateDiffers"] },
+  { condition: "process-crash|slow-follower", reportedBy: ["NodeDown", "NodeRestarting", "EngineDown"] },
+  { condition: "resource-exhaustion", reportedBy: ["DiskSpace", "MemoryUsage", "QuotaUsage", "OpenFiles"] },
 ];
 
 /** Prediction signals, and the alerts that fire once the predicted problem has occurred. */
-const signals: readonly { signal: string; toldBy: readonly AlertName[] }[] = [
-  { signal: "disk_used_share", toldBy: ["DiskSpace", "DiskFillingUp"] },
-  { signal: "memory_used_share", toldBy: ["MemoryUsage", "MemoryFillingUp"] },
-  { signal: "quota_used_share", toldBy: ["QuotaUsage"] },
-  { signal: "commit_p99_ms", toldBy: ["SlowCommit", "SlowFsync"] },
+const signals: readonly { signal: string; reportedBy: readonly AlertName[] }[] = [
+  { signal: "disk_used_share", reportedBy: ["DiskSpace", "DiskFillingUp"] },
+  { signal: "memory_used_share", reportedBy: ["MemoryUsage", "MemoryFillingUp"] },
+  { signal: "quota_used_share", reportedBy: ["QuotaUsage"] },
+  { signal: "commit_p99_ms", reportedBy: ["SlowCommit", "SlowFsync"] },
 ];
 
 /** The same for cluster-wide request signals. */
-const requestSignals: readonly { signal: string; toldBy: readonly AlertName[] }[] = [
-  { signal: "latency_p95_ms", toldBy: ["HighLatency", "LatencyBudgetBurn"] },
-  { signal: "error_share", toldBy: ["AvailabilityBudgetBurn"] },
+const requestSignals: readonly { signal: string; reportedBy: readonly AlertName[] }[] = [
+  { signal: "latency_p95_ms", reportedBy: ["HighLatency", "LatencyBudgetBurn"] },
+  { signal: "error_share", reportedBy: ["AvailabilityBudgetBurn"] },
 ];
 
 /** The inhibition rules, which are the same for every cluster. */
@@ -108,11 +108,11 @@ export const inhibitions: readonly Inhibition[] = [
     targets: [matchAlerts("NodeSuspected")],
     equal: ["cluster"],
   },
-  ...conditions.map(({ condition, toldBy }) =>
-    inhibitIf(toldBy, "RecoveryConditionFound", `condition=~"${condition}"`),
+  ...conditions.map(({ condition, reportedBy }) =>
+    inhibitIf(reportedBy, "RecoveryConditionFound", `condition=~"${condition}"`),
   ),
-  ...signals.map(({ signal, toldBy }) =>
-    inhibitIf(toldBy, "TroublePredicted", `signal="${signal}"`, ["cluster", "instance"]),
+  ...signals.map(({ signal, reportedBy }) =>
+    inhibitIf(reportedBy, "TroublePredicted", `signal="${signal}"`, ["cluster", "instance"]),
   ),
-  ...requestSignals.map(({ signal, toldBy }) => inhibitIf(toldBy, "TroublePredicted", `signal="${signal}"`)),
+  ...requestSignals.map(({ signal, reportedBy }) => inhibitIf(reportedBy, "TroublePredicted", `signal="${signal}"`)),
 ];

@@ -460,14 +460,14 @@ describe("the command line", () => {
     // The other user may be unable to read the checkout, so a first run loads all modules before the process drops root.
     const program = `
       import { run } from ${JSON.stringify(new URL("program.ts", import.meta.url))};
-      const surroundings = { directory: process.cwd(), print() {}, printError: console.error, now: Date.now };
-      await run(["compose-file", "--stack", "test", "--output", "first-run"], surroundings);
+      const terminal = { directory: process.cwd(), print() {}, printError: console.error, now: Date.now };
+      await run(["compose-file", "--stack", "test", "--output", "first-run"], terminal);
       if (process.getuid() === 0) {
         process.setgroups([]);
         process.setgid(${nobody});
         process.setuid(${nobody});
       }
-      process.exitCode = await run(${JSON.stringify(["compose-file", ...defaultArgs()])}, surroundings);`;
+      process.exitCode = await run(${JSON.stringify(["compose-file", ...defaultArgs()])}, terminal);`;
     const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
       encoding: "utf8",
       cwd: folder,

@@ -64,8 +64,12 @@ async function write({ stack, output, swarm }: ComposeFileOptions, context: CliC
 
   const path = resolve(output);
   const directory = await claimDirectory(path, { cluster: services.cluster, kind: swarm ? "swarm" : "compose" });
-  const { kept } = directory;
-  const { texts: generated, notes: renewals } = await ensureMaterials(kept, getRequiredMaterials(planned), context.now);
+  const { materialsPath } = directory;
+  const { texts: generated, notes: renewals } = await ensureMaterials(
+    materialsPath,
+    getRequiredMaterials(planned),
+    context.now,
+  );
   const { spec } = planned;
   const reached = describeExposure(spec, getServiceListeners(spec, services.services)) ?? [];
   const notes = [...renewals, ...(await findUnreadableFiles(services)), ...reached];
@@ -75,7 +79,7 @@ async function write({ stack, output, swarm }: ComposeFileOptions, context: CliC
     [webUiUsers]: formatWebUiUsers(spec, generated["grafana-password"] ?? ""),
   };
   const files = swarm
-    ? swarmStack(services, { texts, nameKey: await ensureNameKey(kept) }, spec.resources.requests)
+    ? swarmStack(services, { texts, nameKey: await ensureNameKey(materialsPath) }, spec.resources.requests)
     : composeFile(services, { texts });
   await writeDirectory(directory, files);
   return {

@@ -36,7 +36,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-test("prints the options to set, and pushes only amd64 images unless told otherwise", async () => {
+test("prints the options to set, and pushes only amd64 images by default", async () => {
   assert.ok((await images({})).endsWith(`  target.kubernetes.image: ${node}\n  load_balancer.image: ${loadBalancer}`));
   await images({ architecture: "arm64" });
   assert.equal(await images({ push: undefined }), "built");

@@ -32,19 +32,19 @@ export interface OutputDirectory {
 }
 
 /**
- * Claims a directory for a cluster before anything else is written, so that an interrupted run can be repeated. `kept` is a
+ * Claims a directory for a cluster before anything else is written, so that an interrupted run can be repeated. `materialsPath` is a
  * private subdirectory for the materials that are generated once.
  */
 export async function claimDirectory(
   path: string,
   purpose: DirectoryPurpose,
-): Promise<OutputDirectory & { kept: string }> {
+): Promise<OutputDirectory & { materialsPath: string }> {
   const directory = await inspectDirectory(path, purpose);
   await mkdir(path, { recursive: true });
   await writeMarker(path, purpose, directory.before);
-  const kept = join(path, materialsDirectory);
-  await createPrivateDirectory(kept);
-  return { ...directory, kept };
+  const materialsPath = join(path, materialsDirectory);
+  await createPrivateDirectory(materialsPath);
+  return { ...directory, materialsPath };
 }
 
 /** Rejects a non-empty directory that does not belong to this cluster and kind. Writes nothing. */

@@ -70,17 +70,17 @@ async function render({ stack, output, discover }: RenderOptions, context: CliCo
   const clusterName = plan.spec.name;
   const path = resolve(context.directory, output);
   const directory = await claimDirectory(path, { cluster: clusterName, kind: "kubernetes" });
-  const { kept } = directory;
+  const { materialsPath } = directory;
   const { drawn, certificates } = getRequiredMaterials(plan);
   const wanted = {
     drawn,
     // `kubectl apply --recursive` would treat a .json file as a manifest. Directories from earlier releases keep their CA in
     // a .json file.
-    ...(existsSync(join(kept, defaultCertificatesFile)) ? {} : { certificatesFile: "certificates" }),
+    ...(existsSync(join(materialsPath, defaultCertificatesFile)) ? {} : { certificatesFile: "certificates" }),
     ...(certificates ? { certificates: { clusterName, nodes: certificateSubjects(plan) } } : {}),
   };
-  const { texts, notes } = await ensureMaterials(kept, wanted, context.now);
-  const nameKey = drawn.includes("join-token") ? {} : { "name-key": await ensureNameKey(kept) };
+  const { texts, notes } = await ensureMaterials(materialsPath, wanted, context.now);
+  const nameKey = drawn.includes("join-token") ? {} : { "name-key": await ensureNameKey(materialsPath) };
   const objects = resolveObjects(plan, { ...texts, ...nameKey });
   await writeDirectory(directory, toFiles(objects));
   return {

@@ -6,12 +6,12 @@ import { describePlan, openStack, readStack } from "./stack.ts";
 /** Parses a stack file with this cluster. */
 async function read(cluster: string, more = "") {
   const { problems, ...rest } = await readStack({ text: `config:\n  quorumkit:cluster: ${cluster}\n${more}` });
-  return { ...rest, places: problems.map(({ line, column, path, rule }) => `${line}:${column} ${path} ${rule}`) };
+  return { ...rest, locations: problems.map(({ line, column, path, rule }) => `${line}:${column} ${path} ${rule}`) };
 }
 
 test("reports every problem with its location, in file order", async () => {
   const cluster = "{ name: orders, system: cordinator, api: { port: 0, prot: 1 } }";
-  assert.deepEqual((await read(cluster, "  quorumkit:overides: {}\n")).places, [
+  assert.deepEqual((await read(cluster, "  quorumkit:overides: {}\n")).locations, [
     "2:38 system type",
     "2:65 api.port range",
     "2:74 api.prot unknown-key",
@@ -21,26 +21,26 @@ test("reports every problem with its location, in file order", async () => {
 
 test("also reports target-specific errors", async () => {
   const cluster = "{ name: orders, system: coordinator, gateways: 1 }";
-  assert.deepEqual((await read(cluster)).places, ["2:59 gateways single-node-is-one-node"]);
+  assert.deepEqual((await read(cluster)).locations, ["2:59 gateways single-node-is-one-node"]);
   const overrides = "  quorumkit:overrides: { proces: {} }\n";
-  const { places } = await read("{ name: orders, system: coordinator }", overrides);
-  assert.deepEqual(places, ["3:26 overrides.proces override"]);
+  const { locations } = await read("{ name: orders, system: coordinator }", overrides);
+  assert.deepEqual(locations, ["3:26 overrides.proces override"]);
 });
 
 test("treats encrypted values as set, and validates everything else", async () => {
   const keys = "api_keys: [{ name: a, permissions: [read], key: { secure: v1:a } }]";
   const security = `security: { admin_token: { secure: v1:a }, ${keys} }`;
   const right = await read(`{ name: orders, system: coordinator, ${security} }`);
-  assert.deepEqual(right.places, []);
+  assert.deepEqual(right.locations, []);
   assert.deepEqual(right.encrypted, ["security.admin_token", "security.api_keys[0].key"]);
   assert.equal(right.plan?.nodes.length, 1);
   const wrong = await read(`{ name: orders, system: coordinator, members: 9, ${security} }`);
-  assert.deepEqual(wrong.places, ["2:59 members range"]);
+  assert.deepEqual(wrong.locations, ["2:59 members range"]);
 });
 
 test("does not reject a fully encrypted cluster", async () => {
   assert.deepEqual(await read("{ secure: v1:a }"), {
-    places: [],
+    locations: [],
     hasCluster: true,
     encrypted: ["quorumkit:cluster"],
     plan: undefined,

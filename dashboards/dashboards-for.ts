@@ -35,7 +35,7 @@ export function dashboardsFor({ system, alerts, runbooks, parts = {}, standbys }
     metrics: metricsOf(system),
     select: createSelectors(system),
     alerts,
-    machine: nodeExporter,
+    nodeExporter,
     nginx: nginxExporter,
     peerToPeer,
   };

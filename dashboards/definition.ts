@@ -68,7 +68,7 @@ export interface StatPanel extends PanelBase {
   kind: "stat";
   /** `name` displays the series name instead of its value. */
   shows?: "value" | "name";
-  meanings?: Readonly<Record<string, ValueMapping>>;
+  mappings?: Readonly<Record<string, ValueMapping>>;
   /** Adds a sparkline below the value. */
   trend?: boolean;
 }
@@ -85,7 +85,7 @@ export interface BarsPanel extends PanelBase {
 /** A state timeline with one band per series. */
 export interface StatesPanel extends PanelBase {
   kind: "states";
-  meanings: Readonly<Record<string, ValueMapping>>;
+  mappings: Readonly<Record<string, ValueMapping>>;
 }
 
 /** One row per label set and one column per query. */
@@ -104,7 +104,7 @@ export interface TableColumn {
   unit?: Unit;
   decimals?: number;
   thresholds?: readonly Threshold[];
-  meanings?: Readonly<Record<string, ValueMapping>>;
+  mappings?: Readonly<Record<string, ValueMapping>>;
 }
 
 export type PanelDefinition = TimeSeriesPanel | StatPanel | GaugePanel | BarsPanel | StatesPanel | TablePanel;
@@ -133,7 +133,7 @@ export interface DashboardContext {
   /** Panels draw the alert thresholds as lines. */
   alerts: AlertSettings;
   /** Whether host metrics are available. */
-  machine: boolean;
+  nodeExporter: boolean;
   /** Whether nginx metrics are available. */
   nginx: boolean;
   /** Whether nodes run libp2p. */

@@ -49,16 +49,16 @@ test("every error names the option and its value, and suggests only valid values
       const { value } = fromWire(schema, { option });
       return describeIssues(schema, value, schema.safeParse(value, { reportInput: true }).error?.issues ?? []);
     };
-    for (const place of valuePositions(field)) {
-      const problems = invalidValues.flatMap((wrong) => problemsOf(place.wrap(wrong)));
-      for (const problem of problems.filter((each) => place.path.test(each.path))) {
+    for (const position of valuePositions(field)) {
+      const problems = invalidValues.flatMap((wrong) => problemsOf(position.wrap(wrong)));
+      for (const problem of problems.filter((each) => position.path.test(each.path))) {
         const fault = (what: string) => faults.add(`${wirePath(path)} ${what}: ${problem.want}`);
         if (!/, got |is required/.test(describeProblem(problem))) fault("doesn't say what it got");
         const values = unwrap(field) instanceof z.ZodLiteral ? [problem.want] : suggestedValues(problem.want);
         // Secrets have no example, because users would copy it.
         if (values.length === 0 && !isSecret(field)) fault("has no example");
         examples += values.length;
-        for (const value of values) if (problemsOf(place.wrap(value)).length > 0) fault(`refuses ${String(value)}`);
+        for (const value of values) if (problemsOf(position.wrap(value)).length > 0) fault(`refuses ${String(value)}`);
       }
     }
   }

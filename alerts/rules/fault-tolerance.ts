@@ -5,7 +5,7 @@ import { records } from "../recordings.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 /** Minimum fraction of a day's predictions that must come true, and the minimum sample size. */
-const accuracy = { atLeast: 0.5, judged: 10 } as const;
+const accuracy = { atLeast: 0.5, minSamples: 10 } as const;
 /** This many attempts per hour on one component indicate that self-healing does not fix the cause. */
 const repeatedHealingAttempts = 6;
 /** A suspicion level (phi) of 8 is wrong once in a hundred million times. */
@@ -30,7 +30,7 @@ export function faultToleranceAlerts({ node, nodeIncrease, metrics, input, windo
       when: features.includes("predictive_detection"),
     },
     "PredictionsUnreliable/info": {
-      expression: `${outcomes("confirmed")} / on (cluster) (${outcomes("confirmed|false-alarm")} >= ${accuracy.judged}) < ${accuracy.atLeast}`,
+      expression: `${outcomes("confirmed")} / on (cluster) (${outcomes("confirmed|false-alarm")} >= ${accuracy.minSamples}) < ${accuracy.atLeast}`,
       for: "1h",
       summary: "Fault predictions of {{ $labels.cluster }} are often wrong",
       description:

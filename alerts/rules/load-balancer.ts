@@ -22,7 +22,7 @@ export function loadBalancerAlerts(context: RuleContext) {
     window("15m"),
   );
   const certificate = expiryAlerts({
-    ends: `min by (cluster, instance) (${service("loadBalancer", certificateExpiry)})`,
+    expiresAt: `min by (cluster, instance) (${service("loadBalancer", certificateExpiry)})`,
     warning: input.thresholds.certificateExpiry,
     summary: "The load balancer certificate of {{ $labels.cluster }} expires soon",
     description:

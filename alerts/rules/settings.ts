@@ -6,7 +6,7 @@ import type { AlertDefinition, AlertDefinitions } from "../rule.ts";
 
 export function settingAlerts({ node, metrics, input }: RuleContext) {
   const certificate = expiryAlerts({
-    ends: `min by (cluster, instance, use) (${node(metrics.node.certificateExpiry)})`,
+    expiresAt: `min by (cluster, instance, use) (${node(metrics.node.certificateExpiry)})`,
     warning: input.thresholds.certificateExpiry,
     summary: "A certificate of {{ $labels.instance }} expires soon",
     description:
@@ -27,7 +27,7 @@ export function settingAlerts({ node, metrics, input }: RuleContext) {
 
 interface ExpiryAlertOptions {
   /** Expression for the expiry time, in seconds since the epoch. */
-  ends: string;
+  expiresAt: string;
   /** Time before expiry at which to warn. The alert becomes critical at a third of it. */
   warning: string;
   summary: string;
@@ -36,10 +36,10 @@ interface ExpiryAlertOptions {
 }
 
 export function expiryAlerts(expiry: ExpiryAlertOptions): Record<"warning" | "critical", AlertDefinition> {
-  const { ends, warning, summary, description, when = true } = expiry;
+  const { expiresAt, warning, summary, description, when = true } = expiry;
   const secondsLeft = (fraction: number) => decimal((parseDuration(warning) * fraction) / 1_000);
   const alert = (fraction: number) => ({
-    expression: `${ends} - time() < ${secondsLeft(fraction)}`,
+    expression: `${expiresAt} - time() < ${secondsLeft(fraction)}`,
     for: "5m",
     summary,
     description,

@@ -125,9 +125,9 @@ interface InitReport extends ProjectPlan {
   next: string[];
 }
 
-export function initCommand(directory: string, options: InitOptions, surroundings: CliContext): void {
-  const report = init(resolve(surroundings.directory, directory), options, surroundings.directory);
-  surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report, surroundings));
+export function initCommand(directory: string, options: InitOptions, context: CliContext): void {
+  const report = init(resolve(context.directory, directory), options, context.directory);
+  context.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report, context));
 }
 
 /** Reads and validates everything before it writes the first file. */

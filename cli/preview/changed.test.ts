@@ -54,8 +54,8 @@ test("ignored files affect only a stack that references them", () => {
 });
 
 test("reports a deleted stack file", () => {
-  const { stacks, gone } = affected("stacks/Pulumi.old.yaml");
-  assert.deepEqual([stacks, gone], [[], [{ stack: "old", path: "/infra/stacks/Pulumi.old.yaml" }]]);
+  const { stacks, deleted } = affected("stacks/Pulumi.old.yaml");
+  assert.deepEqual([stacks, deleted], [[], [{ stack: "old", path: "/infra/stacks/Pulumi.old.yaml" }]]);
 });
 
 test("lists files that are new, renamed, deleted or have unusual names", async (t) => {

@@ -96,7 +96,7 @@ export interface ProjectLayout {
 export interface AffectedStacks {
   stacks: string[];
   /** Stacks whose files the change deletes. */
-  gone: { stack: string; path: string }[];
+  deleted: { stack: string; path: string }[];
   /** By stack: the changed files that it may read, other than its stack file and shared spec. */
   inputs: ReadonlyMap<string, readonly string[]>;
   /** Whether a changed file may be part of the program, which every stack runs. */
@@ -136,7 +136,7 @@ export function findAffectedStacks(
     inputs.get(file.stack)?.length !== 0 || changed.some((path) => path === file.path || isSpecOf(file, path));
   return {
     stacks: stacks.filter(isAffected).map(({ stack }) => stack),
-    gone: changed.flatMap((path) => {
+    deleted: changed.flatMap((path) => {
       const stack = getStackName(path);
       return stack === undefined || stacks.some((file) => file.path === path) ? [] : [{ stack, path }];
     }),

@@ -14,9 +14,9 @@ const token: NodeOption = {
 };
 
 /** Builds nodes `a`, `b` and so on. Each argument is a fate with optional overrides. */
-function cluster(...fates: [NodeChange["fate"], Partial<NodeChange>?][]) {
-  const nodes = fates.map(([fate, more], index): NodeChange => {
-    return { id: "abcdefg"[index] ?? "", member: true, fate, options: [], ...more };
+function cluster(...outcomes: [NodeChange["outcome"], Partial<NodeChange>?][]) {
+  const nodes = outcomes.map(([outcome, more], index): NodeChange => {
+    return { id: "abcdefg"[index] ?? "", member: true, outcome, options: [], ...more };
   });
   return evaluateClusters([{ name: "shop", nodes }]);
 }
@@ -85,7 +85,7 @@ for (const [name, evaluation, verdict, reason] of cases) {
 }
 
 test("the worst cluster determines the verdict, and all clusters are mentioned", () => {
-  const nodes = (fate: NodeChange["fate"]): NodeChange[] => [{ id: "a", member: true, fate, options: [] }];
+  const nodes = (outcome: NodeChange["outcome"]): NodeChange[] => [{ id: "a", member: true, outcome, options: [] }];
   const { findings } = evaluateClusters([
     { name: "one", nodes: nodes("starts") },
     { name: "two", nodes: nodes("leaves") },

@@ -11,7 +11,7 @@ export interface NodeChange {
   id: string;
   /** Whether it is a voting member. Gateways are not. */
   member: boolean;
-  fate: "stays" | "reloads" | "restarts" | "starts" | "leaves" | "unmanaged" | "unknown";
+  outcome: "stays" | "reloads" | "restarts" | "starts" | "leaves" | "unmanaged" | "unknown";
   options: readonly NodeOption[];
   /** The restart reason other than its options, or why the effect is unknown: `the runtime version changes`. */
   cause?: string | undefined;
@@ -56,11 +56,11 @@ export function evaluateClusters(clusters: readonly ClusterChange[]): ClusterEva
 
 function evaluateNodes(cluster: ClusterChange): Finding[] {
   const { name, nodes } = cluster;
-  const byFate = Object.groupBy(nodes, ({ fate }) => fate);
-  const before = nodes.filter(({ fate }) => fate !== "starts");
+  const byOutcome = Object.groupBy(nodes, ({ outcome }) => outcome);
+  const before = nodes.filter(({ outcome }) => outcome !== "starts");
   const hot = (some: readonly NodeChange[], one: string, several: string): Finding[] =>
     some.length === 0 ? [] : [{ verdict: "hot", reason: `${formatIds(some)} ${verb(some, one, several)}.` }];
-  const { starts: joining = [], leaves: leaving = [], restarts: restarting = [], reloads: reloading = [] } = byFate;
+  const { starts: joining = [], leaves: leaving = [], restarts: restarting = [], reloads: reloading = [] } = byOutcome;
   if (before.length === 0) {
     return hot(joining, "starts", "start").map(({ verdict, reason }) => ({
       verdict,
@@ -73,7 +73,7 @@ function evaluateNodes(cluster: ClusterChange): Finding[] {
   }
   const changed = [...new Set(reloading.flatMap(({ options }) => options.map(({ option }) => option)))];
   const reload = `Nodes reload ${changed.length > 0 ? formatList(changed) : "their config"} without a restart.`;
-  const unknown = Map.groupBy(byFate.unknown ?? [], ({ cause }) => cause);
+  const unknown = Map.groupBy(byOutcome.unknown ?? [], ({ cause }) => cause);
   return [
     ...unknownFindings(
       [...unknown].map(([cause, some]) => `The effect on ${formatIds(some)} is unknown: ${cause ?? ""}.`),
@@ -82,7 +82,7 @@ function evaluateNodes(cluster: ClusterChange): Finding[] {
     ...hot(joining, "joins", "join"),
     ...hot(leaving, "leaves", "leave"),
     ...hot(
-      byFate.unmanaged ?? [],
+      byOutcome.unmanaged ?? [],
       "is only removed from the state, and keeps running unmanaged",
       "are only removed from the state, and keep running unmanaged",
     ),
@@ -161,26 +161,31 @@ function describeOrder(cluster: ClusterChange): string[] {
   const { nodes, simultaneous = false } = cluster;
   if (simultaneous) return [];
   if (cluster.kubernetes === true) return kubernetesOrder(nodes);
-  const last = nodes.findLast(({ fate, member }) => fate === "restarts" && member);
-  const several = nodes.filter(({ fate, member }) => fate === "restarts" && member).length > 1;
-  const words: Partial<Record<NodeChange["fate"], string>> = {
+  const last = nodes.findLast(({ outcome, member }) => outcome === "restarts" && member);
+  const several = nodes.filter(({ outcome, member }) => outcome === "restarts" && member).length > 1;
+  const words: Partial<Record<NodeChange["outcome"], string>> = {
     reloads: "reloads its config",
     restarts: "restarts",
     starts: "starts",
     leaves: "leaves the cluster and stops",
   };
-  const steps = [...nodes.filter(({ fate }) => fate !== "leaves"), ...nodes.filter(({ fate }) => fate === "leaves")]
-    .filter(({ fate }) => words[fate] !== undefined)
+  const steps = [
+    ...nodes.filter(({ outcome }) => outcome !== "leaves"),
+    ...nodes.filter(({ outcome }) => outcome === "leaves"),
+  ]
+    .filter(({ outcome }) => words[outcome] !== undefined)
     .map(
-      (node) => `${node.id}${several && node === last ? " (the leader at that point)" : ""} ${words[node.fate] ?? ""}`,
+      (node) =>
+        `${node.id}${several && node === last ? " (the leader at that point)" : ""} ${words[node.outcome] ?? ""}`,
     );
   return steps.length > 1 ? steps : [];
 }
 
 /** The leader is not moved beforehand, and the state does not record which member it is. */
 function kubernetesOrder(nodes: readonly NodeChange[]): string[] {
-  const withFate = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate && node.member);
-  const [leaving, joining, restarting] = [withFate("leaves"), withFate("starts"), withFate("restarts")];
+  const withOutcome = (outcome: NodeChange["outcome"]) =>
+    nodes.filter((node) => node.outcome === outcome && node.member);
+  const [leaving, joining, restarting] = [withOutcome("leaves"), withOutcome("starts"), withOutcome("restarts")];
   const steps = [
     ...leaving.toReversed().map(({ id }) => `${id} leaves the cluster and stops`),
     ...joining.map(({ id }) => `${id} starts`),

@@ -39,7 +39,7 @@ export async function previewCommand(options: PreviewOptions, context: CliContex
   const forge = await selectForge(options, project, now);
   const started = await forge?.begin();
   if (started?.written === false && forge?.trusted === true) context.warn(started.reason);
-  const run = { options, project, forge, surroundings: context };
+  const run = { options, project, forge, context };
   const preview = await previewAll(run).catch(async (error: unknown) => {
     // Otherwise the comment would keep showing that the preview is in progress.
     await forge?.finish({ ...abortedPreview(forge.commits), ok: false });
@@ -50,15 +50,17 @@ export async function previewCommand(options: PreviewOptions, context: CliContex
 }
 
 async function previewAll(run: PreviewRun): Promise<Preview> {
-  const chosen = await selectStacks(run.options, run.project);
-  const { looked: results, skipped } = await previewStacks(chosen, run);
+  const selection = await selectStacks(run.options, run.project);
+  const { results, skipped } = await previewStacks(selection, run);
   const secrets = results.flatMap((each) => each.secrets);
-  const stacks = results.map(({ preview }) => rejectIfFilesMissing(chosen.missing.get(preview.stack) ?? [], preview));
+  const stacks = results.map(({ preview }) =>
+    rejectIfFilesMissing(selection.missing.get(preview.stack) ?? [], preview),
+  );
   return {
     version: 1,
-    commits: run.forge?.commits ?? { head: chosen.head, base: chosen.base },
+    commits: run.forge?.commits ?? { head: selection.head, base: selection.base },
     stacks: sortByVerdict(stacks.map((stack) => maskPreview(stack, secrets))),
-    untouched: chosen.untouched,
+    untouched: selection.untouched,
     skipped,
   };
 }
@@ -80,44 +82,42 @@ interface PreviewRun {
   options: PreviewOptions;
   project: Project;
   forge: Forge | undefined;
-  surroundings: CliContext;
+  context: CliContext;
 }
 
 async function previewStacks(
-  chosen: SelectedStacks,
+  selection: SelectedStacks,
   { options, project, forge }: PreviewRun,
-): Promise<{ looked: PreviewResult[]; skipped: string[] }> {
-  const { git, base, gone, inputs, everything } = chosen;
+): Promise<{ results: PreviewResult[]; skipped: string[] }> {
+  const { git, base, deleted, inputs, everything } = selection;
   const withoutSecrets = (preview: StackPreview): PreviewResult => ({ preview, secrets: [] });
   const getBaseline = async ({ stack, path }: StackFile): Promise<Baseline> => {
     return { before: await readStackAtCommit(git, base, path), inputs: inputs.get(stack) ?? [] };
   };
-  if (forge?.trusted === false || (chosen.files.length === 0 && !everything)) {
+  if (forge?.trusted === false || (selection.files.length === 0 && !everything)) {
     // Without secrets there is no state to compare with.
     const compared = await Promise.all(
-      chosen.files.map(async (file) => compareFiles(file.stack, await getBaseline(file), file)),
+      selection.files.map(async (file) => compareFiles(file.stack, await getBaseline(file), file)),
     );
-    return { looked: [...compared, ...gone].map(withoutSecrets), skipped: [] };
+    return { results: [...compared, ...deleted].map(withoutSecrets), skipped: [] };
   }
   const policyArgs = [
     ...(options.policyPack ?? []).map((path) => `--policy-pack=${resolve(path)}`),
     ...(options.policyPackConfig ?? []).map((path) => `--policy-pack-config=${resolve(path)}`),
   ];
-  const {
-    lookout: previewContext,
-    files,
-    skipped,
-    deployed,
-  } = await preparePreview(chosen, project, { look: options.look, policyArgs });
+  const { previewContext, files, skipped, deployed } = await preparePreview(selection, project, {
+    probeNodes: options.look,
+    policyArgs,
+  });
   const results = await mapConcurrent(files, async (file) =>
     previewStackFile(file, await getBaseline(file), previewContext),
   );
-  const withoutFile = everything ? describeWithoutFile(deployed, [...files, ...gone]) : [];
-  return { looked: [...results, ...[...gone, ...withoutFile].map(withoutSecrets)], skipped };
+  const withoutFile = everything ? describeWithoutFile(deployed, [...files, ...deleted]) : [];
+  return { results: [...results, ...[...deleted, ...withoutFile].map(withoutSecrets)], skipped };
 }
 
 /** Prints the preview and posts it to the pull request. */
-async function publish(preview: Preview, { options, forge, surroundings: context }: PreviewRun): Promise<void> {
+async function publish(preview: Preview, { options, forge, context }: PreviewRun): Promise<void> {
   const { print, warn, style } = context;
   const markdown = (limit: number) => previewMarkdown(preview, { limit });
   if (options.format === "json") print(`${JSON.stringify(preview, null, 2)}\n`);

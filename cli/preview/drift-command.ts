@@ -17,22 +17,21 @@ export async function driftCommand(options: PreviewOptions, context: CliContext)
   const { directory, now, print, warn, style, exitWith } = context;
   const project = openProject(directory);
   const forge = await selectForge(options, project, now);
-  const chosen = await selectStacks(options, project);
-  const {
-    lookout: previewContext,
-    files,
-    deployed,
-  } = await preparePreview(chosen, project, { look: true, policyArgs: [] });
+  const selection = await selectStacks(options, project);
+  const { previewContext, files, deployed } = await preparePreview(selection, project, {
+    probeNodes: true,
+    policyArgs: [],
+  });
   const results = await mapConcurrent(files, async (file) => {
-    const { drift, secrets } = await detectDrift(file, previewContext, chosen.git);
+    const { drift, secrets } = await detectDrift(file, previewContext, selection.git);
     return maskDrift(drift, secrets);
   });
-  for (const { stack, reason } of chosen.everything ? describeWithoutFile(deployed, files) : []) {
+  for (const { stack, reason } of selection.everything ? describeWithoutFile(deployed, files) : []) {
     results.push({ stack, answer: "unseen", reason, differences: [] });
   }
   const drift: Drift = {
     version: 1,
-    commits: { head: chosen.head, base: chosen.base },
+    commits: { head: selection.head, base: selection.base },
     stacks: results.toSorted((one, other) => statusOrder.indexOf(one.answer) - statusOrder.indexOf(other.answer)),
   };
   const markdown = (limit: number) => driftMarkdown(drift, { limit, at: new Date(now()) });

@@ -117,7 +117,7 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));
   const nodes = [
     ...after.nodes.map((node) => toNodeChange(node, before.nodes)),
-    ...leaving.map(({ id, role }): NodeChange => ({ id, member: role === "member", fate: "leaves", options: [] })),
+    ...leaving.map(({ id, role }): NodeChange => ({ id, member: role === "member", outcome: "leaves", options: [] })),
   ];
   const evaluation = evaluateClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
   const staying = after.nodes.flatMap((node, index) => {
@@ -130,7 +130,9 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
     return only({ verdict: "refused", reason }, evaluation.options);
   }
   const changed = listChanges(clusterSpecSchema, before.spec, after.spec).map(({ path }) => path);
-  const counts = nodes.some(({ fate }) => fate === "starts" || fate === "leaves") ? ["members", "gateways"] : [];
+  const counts = nodes.some(({ outcome }) => outcome === "starts" || outcome === "leaves")
+    ? ["members", "gateways"]
+    : [];
   const evaluatedOptions = [...counts, ...evaluation.options.map(({ option }) => option)];
   const others = changed.filter(
     (path) => !evaluatedOptions.includes(path) && !(isGlobal(after.spec) && regionalOptions.test(path)),
@@ -170,11 +172,11 @@ function toNodeChange({ id, role, config }: PlannedNode, before: readonly Planne
   const old = before.find((node) => node.id === id);
   const changes = old === undefined ? [] : listChanges(nodeConfigSchema, old.config, config);
   const hot = strongestApply(changes) === "hot";
-  const fate = old === undefined ? "starts" : changes.length === 0 ? "stays" : hot ? "reloads" : "restarts";
+  const outcome = old === undefined ? "starts" : changes.length === 0 ? "stays" : hot ? "reloads" : "restarts";
   return {
     id,
     member: role === "member",
-    fate,
+    outcome,
     options: changes.flatMap((change) => toNodeOptions(change, hot)),
   };
 }

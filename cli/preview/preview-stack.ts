@@ -27,7 +27,7 @@ export interface PreviewContext {
   project: string;
   backend: string | undefined;
   /** Whether to probe the nodes. */
-  look: boolean;
+  probeNodes: boolean;
   /** The flags of `pulumi preview` that name policy packs. */
   policyArgs: readonly string[];
 }
@@ -45,13 +45,13 @@ export async function previewStackFile(
   context: PreviewContext,
 ): Promise<PreviewResult> {
   const { backend, project, pulumi, policyArgs } = context;
-  const { elsewhere, resources, problems, secrets } = await readState(pulumi, file.stack, file.text, file.project);
-  const look = context.look && !elsewhere;
-  const run = await previewStack(pulumi, file.stack, { look, policyArgs });
+  const { isRemote, resources, problems, secrets } = await readState(pulumi, file.stack, file.text, file.project);
+  const probeNodes = context.probeNodes && !isRemote;
+  const run = await previewStack(pulumi, file.stack, { probeNodes, policyArgs });
   const evaluated = run.complete && !ranWithoutKubernetes(run);
   const preview = evaluated
-    ? { stack: file.stack, basis: getBasis(look), ...evaluateEvents(run.events, look, resources) }
-    : await describeFailure(run, { file, baseline, look });
+    ? { stack: file.stack, basis: getBasis(probeNodes), ...evaluateEvents(run.events, probeNodes, resources) }
+    : await describeFailure(run, { file, baseline, probeNodes });
   // A state that is being updated, or whose update was interrupted, may not describe what is running.
   const unsettled = [...findLocks(backend, project, file.stack), ...problems];
   const unreadable = evaluated && resources === undefined ? ["`pulumi stack export` could not read the state."] : [];
@@ -61,20 +61,20 @@ export async function previewStackFile(
       ...summarize([preview, ...unknownFindings([...unsettled, ...unreadable])]),
       unchecked: [
         ...preview.unchecked,
-        ...(context.look && elsewhere ? ["The nodes, because they run on a different host"] : []),
+        ...(context.probeNodes && isRemote ? ["The nodes, because they run on a different host"] : []),
       ],
     },
     secrets,
   };
 }
 
-function getBasis(look: boolean): Basis {
-  return look ? "nodes" : "state";
+function getBasis(probeNodes: boolean): Basis {
+  return probeNodes ? "nodes" : "state";
 }
 
 async function describeFailure(
   run: EngineRun,
-  { file, baseline, look }: { file: StackFile; baseline: Baseline; look: boolean },
+  { file, baseline, probeNodes }: { file: StackFile; baseline: Baseline; probeNodes: boolean },
 ): Promise<StackPreview> {
   const { stack } = file;
   const { plan, problems } = await readStack(file);
@@ -83,7 +83,7 @@ async function describeFailure(
   if (errors !== "") return minimalPreview(stack, { verdict: "refused", reason: errors, basis: "files" });
   if (run.code === noSuchStack) return describeNew(stack, plan);
   const { unreachable, ...failure } = explainFailure(run, stack);
-  if (unreachable !== true) return minimalPreview(stack, { basis: getBasis(look), ...failure });
+  if (unreachable !== true) return minimalPreview(stack, { basis: getBasis(probeNodes), ...failure });
   if (baseline.before === undefined) {
     const reason = `${failure.reason} Pass \`--since COMMIT\` to compare the stack files instead.`;
     return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
@@ -108,14 +108,14 @@ export async function detectDrift(
   git: Git,
 ): Promise<{ drift: StackDrift; secrets: string[] }> {
   const { pulumi, backend, project } = context;
-  const { elsewhere, secrets } = await readState(pulumi, stack, text, name);
+  const { isRemote, secrets } = await readState(pulumi, stack, text, name);
   const result = (answer: StackDrift["answer"], reason: string, differences: Difference[] = []) => {
     return { drift: { stack, answer, reason, differences }, secrets };
   };
   const [lock] = findLocks(backend, project, stack);
   if (lock !== undefined) return result("unseen", lock);
-  if (elsewhere) return result("unseen", "The nodes run on a different host.");
-  const run = await previewStack(pulumi, stack, { look: true, refresh: true });
+  if (isRemote) return result("unseen", "The nodes run on a different host.");
+  const run = await previewStack(pulumi, stack, { probeNodes: true, refresh: true });
   if (!run.complete || ranWithoutKubernetes(run)) return result("unseen", explainFailure(run, stack).reason);
   const differences = findDifferences(run.events, stack, await findApplied(pulumi, stack, git));
   if (differences.length > 0) return result("differs", "", differences);

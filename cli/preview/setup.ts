@@ -52,14 +52,14 @@ export interface SelectedStacks {
   base: string;
   files: StackFile[];
   /** Stacks to preview even if Pulumi does not have them, because they were named or their files changed. */
-  meant: readonly string[];
+  requested: readonly string[];
   /** By stack: referenced files that the change deletes. */
   missing: ReadonlyMap<string, readonly string[]>;
   /** By stack: changed files that it may read besides its stack file and shared spec, relative to the project. */
   inputs: ReadonlyMap<string, readonly string[]>;
   /** Whether every stack of the project is affected, including those without a stack file. */
   everything: boolean;
-  gone: StackPreview[];
+  deleted: StackPreview[];
   untouched: string[];
 }
 
@@ -78,17 +78,18 @@ export async function selectStacks({ stack, since, ignore }: Selection, project:
     { ...project, project: project.directory },
     ignore,
   );
-  const affected = base === "" || stack !== undefined ? { stacks: all.map((file) => file.stack), gone: [] } : byFiles;
+  const affected =
+    base === "" || stack !== undefined ? { stacks: all.map((file) => file.stack), deleted: [] } : byFiles;
   return {
     git,
     head: await git.commit("HEAD"),
     base,
     files: all.filter((file) => affected.stacks.includes(file.stack)),
-    meant: stack ?? all.filter((file) => changed.includes(file.path)).map((file) => file.stack),
+    requested: stack ?? all.filter((file) => changed.includes(file.path)).map((file) => file.stack),
     missing: new Map(all.map((file) => [file.stack, findDeletedReferences(changed, file, project.directory)])),
     inputs: new Map([...inputs].map(([name, paths]) => [name, paths.map((path) => relative(project.directory, path))])),
     everything: stack === undefined && (base === "" || program),
-    gone: affected.gone.map((former) => describeDeleted(former.stack, former.path, project.directory, base)),
+    deleted: affected.deleted.map((former) => describeDeleted(former.stack, former.path, project.directory, base)),
     untouched: all.map((file) => file.stack).filter((name) => !affected.stacks.includes(name)),
   };
 }
@@ -105,23 +106,23 @@ export async function openPulumi({ directory }: Project, needs: readonly Need[] 
  * resources there.
  */
 export async function preparePreview(
-  { files, meant }: SelectedStacks,
+  { files, requested }: SelectedStacks,
   project: Project,
-  options: Pick<PreviewContext, "look" | "policyArgs">,
-): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] | undefined }> {
+  options: Pick<PreviewContext, "probeNodes" | "policyArgs">,
+): Promise<{ previewContext: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] | undefined }> {
   const known = await listBackendStacks(await openPulumi(project));
-  const existing = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
+  const existing = files.filter(({ stack }) => known?.has(stack) !== false || requested.includes(stack));
   // Plugins are slow to download, so install only those that these stacks need.
   const needs = existing.flatMap(({ text }) => detectNeeds(text));
   const pulumi = await openPulumi(
     project,
     [...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"),
   );
-  const lookout = { pulumi, project: project.name ?? "", backend: getConfiguredBackend(pulumi.env), ...options };
+  const previewContext = { pulumi, project: project.name ?? "", backend: getConfiguredBackend(pulumi.env), ...options };
   // A backend that has none of the project's stacks is probably the wrong one, which must not pass as "nothing changes".
   const previewed = existing.length === 0 ? files : existing;
   return {
-    lookout,
+    previewContext,
     files: previewed,
     skipped: files.filter((file) => !previewed.includes(file)).map(({ stack }) => stack),
     deployed: known && [...known].flatMap(([stack, resources]) => (resources === 0 ? [] : [stack])),

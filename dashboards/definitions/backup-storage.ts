@@ -8,7 +8,7 @@ const noBackup = "no backup has been taken yet";
 const noCopies = "backup.copies is not set";
 const noDrill = "no restore drill has run yet";
 
-export function storageRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
+export function storageRow({ metrics: { node }, select: { nodes, selected } }: DashboardContext): Row {
   // Every node reports the cluster-wide value.
   const byKind = (metric: string) => [maxBy(nodes(metric), "kind")];
   const hourlyBy = counterBreakdown(nodes, maximum(nodes(node.backupEnabled)), "1h");
@@ -65,7 +65,7 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
       timeSeries("Checkpoints", {
         description: "Full backups that each node keeps locally, in addition to those in the backup storage.",
         unit: units.count,
-        queries: [minBy(chosen(node.checkpoints), "instance")],
+        queries: [minBy(selected(node.checkpoints), "instance")],
         minimum: 0,
         mayBeEmpty: "recovery.enabled is false",
       }),
@@ -82,7 +82,7 @@ export function drillRow({ metrics: { node }, select: { nodes } }: DashboardCont
         description: "Whether the latest drill restored the data that was backed up.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.drillSucceeded)), legend: "drill" }],
-        meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
+        mappings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
         mayBeEmpty: noDrill,
         alerts: ["DrillFailed"],
       }),

@@ -49,7 +49,7 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
           "Whether backups are enabled, and whether a different timeline at the backup location blocks them.",
         width: 5,
         queries: [{ expression: `${enabled} * (1 + ${conflict}) or ${enabled}`, legend: "backups" }],
-        meanings: {
+        mappings: {
           ...yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
           2: { text: "blocked", color: "red" },
         },
@@ -60,7 +60,7 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         unit: units.seconds,
         width: 5,
         queries: [{ expression: ageExpression(latest), legend: "age" }],
-        meanings: neverMapping,
+        mappings: neverMapping,
         thresholds: ageThresholds(limit),
         alerts: ["BackupTooOld"],
       }),
@@ -69,7 +69,7 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         unit: units.seconds,
         width: 5,
         queries: [{ expression: ageExpression(verified), legend: "age" }],
-        meanings: neverMapping,
+        mappings: neverMapping,
         thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
         alerts: ["BackupUnverified"],
       }),
@@ -78,7 +78,7 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         unit: units.seconds,
         width: 5,
         queries: [{ expression: ageExpression(maximum(nodes(node.backupCoveredUntil))), legend: "age" }],
-        meanings: neverMapping,
+        mappings: neverMapping,
         thresholds: ageThresholds(limit),
         alerts: ["BackupChangesLate", "BackupClockAhead"],
       }),
@@ -92,9 +92,9 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
   };
 }
 
-function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
+function ageRow({ metrics: { node }, select: { nodes, selected }, alerts: { thresholds } }: DashboardContext): Row {
   const age = (time: string): string => `clamp_min(${ageExpression(maximum(nodes(time)))}, 0)`;
-  const perNode = (time: string): string => ageExpression(maximum(chosen(time), "instance"));
+  const perNode = (time: string): string => ageExpression(maximum(selected(time), "instance"));
   return {
     title: "History",
     panels: [
@@ -108,7 +108,7 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
       timeSeries("Free disk space", {
         description: "Free space on each node's data disk. A backup is staged there before it is uploaded.",
         unit: units.bytes,
-        queries: [minBy(chosen(node.diskFree), "instance")],
+        queries: [minBy(selected(node.diskFree), "instance")],
         alerts: ["DiskSpace"],
       }),
       table("Backups by node", {
@@ -116,19 +116,19 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
         width: 8,
         labels: [{ name: "instance", title: "Node" }],
         columns: [
-          { title: "Enabled", expression: maximum(chosen(node.backupEnabled), "instance") },
+          { title: "Enabled", expression: maximum(selected(node.backupEnabled), "instance") },
           {
             title: "Latest",
             expression: perNode(node.backupLastSuccess),
             unit: units.seconds,
-            meanings: neverMapping,
+            mappings: neverMapping,
             thresholds: ageThresholds(toSeconds(thresholds.backupAge)),
           },
           {
             title: "Verified",
             expression: perNode(node.backupLastVerified),
             unit: units.seconds,
-            meanings: neverMapping,
+            mappings: neverMapping,
             thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
           },
         ],

@@ -33,7 +33,7 @@ export function clusterDashboard(context: DashboardContext): DashboardDefinition
   };
 }
 
-function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen } }: DashboardContext): Row {
+function stateRow({ metrics: { node, engine, exporter }, select: { nodes, selected } }: DashboardContext): Row {
   const voters = maximum(nodes(node.clusterMembers, { role: "=voter" }));
   const votersUp = sum(`${nodes(engine.up)} * on (cluster, instance) (1 - ${nodes(engine.isLearner)})`);
   return {
@@ -43,7 +43,7 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
         description:
           "Whether every node sees a leader and a healthy majority of members. Without quorum, writes are rejected.",
         queries: [{ expression: minimum(nodes(node.quorumOk)), legend: "quorum" }],
-        meanings: yesOrNo({ text: "lost", color: "red" }, { text: "OK", color: "green" }),
+        mappings: yesOrNo({ text: "lost", color: "red" }, { text: "OK", color: "green" }),
         alerts: ["QuorumLost"],
       }),
       stat("Leader", {
@@ -70,7 +70,7 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
       stat("Data integrity", {
         description: "Whether the latest integrity check found the same data on all members.",
         queries: [{ expression: minimum(nodes(node.integrityOk)), legend: "integrity" }],
-        meanings: yesOrNo({ text: "divergent", color: "red" }, { text: "consistent", color: "green" }),
+        mappings: yesOrNo({ text: "divergent", color: "red" }, { text: "consistent", color: "green" }),
         alerts: ["StateDiffers"],
       }),
       stat("Alerts firing", {
@@ -84,12 +84,12 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
         queries: [
           {
             expression:
-              `${maximum(`${chosen(exporter.up)} == 0`, "instance")} or ` +
-              maximum(`1 + ${chosen(node.nodeStatus)}`, "instance"),
+              `${maximum(`${selected(exporter.up)} == 0`, "instance")} or ` +
+              maximum(`1 + ${selected(node.nodeStatus)}`, "instance"),
             legend: "{{instance}}",
           },
         ],
-        meanings: {
+        mappings: {
           "0": { text: "down", color: "red" },
           "1": { text: "not ready", color: "orange" },
           "2": { text: "ready", color: "green" },
@@ -98,15 +98,15 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
       }),
       states("Node roles", {
         description: "The leader over time. Frequent changes indicate a slow disk or network.",
-        queries: [maxBy(chosen(node.leaderStatus), "instance")],
-        meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
+        queries: [maxBy(selected(node.leaderStatus), "instance")],
+        mappings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
       }),
     ],
   };
 }
 
-function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
+function requestRow({ metrics: { node }, select: { nodes, selected }, alerts: { thresholds } }: DashboardContext): Row {
   const limit = toSeconds(thresholds.requestLatency);
   const byRoute = sum(rate(nodes(node.requests)), "method", "route");
   const errorsByRoute = sum(rate(nodes(node.requests, { status: serverErrorStatus })), "method", "route");
@@ -116,7 +116,7 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
       timeSeries("Requests by node", {
         description: "Completed requests per second.",
         unit: units.requestsPerSecond,
-        queries: [sumBy(rate(chosen(node.requests)), "instance")],
+        queries: [sumBy(rate(selected(node.requests)), "instance")],
       }),
       timeSeries("Responses by status", {
         description: "2xx: success. 4xx: client error or rate limit. 5xx: server error.",
@@ -165,7 +165,7 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
       bars("Database size by node", {
         description: "Size of each node's database.",
         unit: units.bytes,
-        queries: [maxBy(chosen(node.storeSize, { file: "=database" }), "instance")],
+        queries: [maxBy(selected(node.storeSize, { file: "=database" }), "instance")],
       }),
     ],
   };
@@ -173,10 +173,10 @@ function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { th
 
 function resourceRow({
   metrics: { node, engine, process },
-  select: { chosen, nodes },
+  select: { selected, nodes },
   alerts: { thresholds },
 }: DashboardContext): Row {
-  const used = (name: string): string => sum(rate(chosen(name)), "instance");
+  const used = (name: string): string => sum(rate(selected(name)), "instance");
   return {
     title: "Data and resources",
     panels: [
@@ -196,7 +196,7 @@ function resourceRow({
         maximum: 1,
         queries: [
           {
-            expression: `${maximum(chosen(node.memoryUsage), "instance")} / ${maximum(chosen(node.memoryLimit), "instance")}`,
+            expression: `${maximum(selected(node.memoryUsage), "instance")} / ${maximum(selected(node.memoryLimit), "instance")}`,
             legend: "{{instance}}",
           },
         ],
@@ -223,7 +223,7 @@ const alertTable = table("Alerts", {
   columns: [{ title: "Firing", expression: `sum by (alertname, severity, instance) (${firingAlerts})` }],
 });
 
-function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: DashboardContext): PanelDefinition[] {
+function healthPanels({ metrics: { node }, select: { nodes, selected }, alerts }: DashboardContext): PanelDefinition[] {
   const expiry = toSeconds(alerts.thresholds.certificateExpiry);
   return [
     stat("Certificate expiry", {
@@ -243,7 +243,7 @@ function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: 
       height: 6,
       queries: [
         {
-          expression: `1 - ${maximum(chosen(node.diskFree), "instance")} / ${maximum(chosen(node.diskTotal), "instance")}`,
+          expression: `1 - ${maximum(selected(node.diskFree), "instance")} / ${maximum(selected(node.diskTotal), "instance")}`,
           legend: "{{instance}}",
         },
       ],

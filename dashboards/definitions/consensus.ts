@@ -14,7 +14,7 @@ export function consensusDashboard(context: DashboardContext): DashboardDefiniti
   };
 }
 
-function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts }: DashboardContext): Row {
+function leadershipRow({ metrics: { node, engine }, select: { nodes, selected }, alerts }: DashboardContext): Row {
   const changes = increase(nodes(node.leadershipChanges), "1h");
   return {
     title: "Leadership",
@@ -52,8 +52,8 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
       }),
       states("Leader history", {
         description: "The role of each member over time.",
-        queries: [maxBy(chosen(engine.isLeader), "instance")],
-        meanings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
+        queries: [maxBy(selected(engine.isLeader), "instance")],
+        mappings: yesOrNo({ text: "follower", color: "blue" }, { text: "leader", color: "purple" }),
         alerts: ["LeaderFlapping"],
       }),
       timeSeries("Elections", {
@@ -62,30 +62,30 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
         width: 12,
         height: 6,
         queries: [
-          { expression: `60 * ${maximum(rate(chosen(node.elections)))}`, legend: "elections" },
-          { expression: `60 * ${maximum(rate(chosen(node.leadershipChanges)))}`, legend: "leader changes" },
+          { expression: `60 * ${maximum(rate(selected(node.elections)))}`, legend: "elections" },
+          { expression: `60 * ${maximum(rate(selected(node.leadershipChanges)))}`, legend: "leader changes" },
         ],
       }),
     ],
   };
 }
 
-function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: DashboardContext): Row {
+function proposalRow({ metrics: { node, engine }, select: { nodes, selected } }: DashboardContext): Row {
   return {
     title: "Proposals",
     panels: [
       timeSeries("Proposals committed", {
         description: "Proposals committed per second. A follower with a lower rate than the leader is lagging.",
         unit: units.perSecond,
-        queries: [maxBy(rate(chosen(engine.proposalsCommitted)), "instance")],
+        queries: [maxBy(rate(selected(engine.proposalsCommitted)), "instance")],
       }),
       timeSeries("Proposals pending", {
         description: "Proposals that are waiting for a quorum, and committed proposals that are not applied yet.",
         unit: units.count,
         queries: [
-          { expression: maximum(chosen(engine.proposalsPending), "instance"), legend: "{{instance}} pending" },
+          { expression: maximum(selected(engine.proposalsPending), "instance"), legend: "{{instance}} pending" },
           {
-            expression: `clamp_min(${maximum(`${chosen(engine.proposalsCommitted)} - ${chosen(engine.proposalsApplied)}`, "instance")}, 0)`,
+            expression: `clamp_min(${maximum(`${selected(engine.proposalsCommitted)} - ${selected(engine.proposalsApplied)}`, "instance")}, 0)`,
             legend: "{{instance}} unapplied",
           },
         ],
@@ -94,7 +94,7 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
       timeSeries("Proposals failed", {
         description: "Proposals per second that failed because there was no leader or no quorum in time.",
         unit: units.perSecond,
-        queries: [maxBy(rate(chosen(engine.proposalsFailed)), "instance")],
+        queries: [maxBy(rate(selected(engine.proposalsFailed)), "instance")],
         alerts: ["NoLeader"],
       }),
       timeSeries("Transactions and commits", {
@@ -109,7 +109,7 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
       timeSeries("Retained revisions", {
         description: "Revisions since the latest compaction. Watches can resume from any of them.",
         unit: units.count,
-        queries: [maxBy(chosen(node.logEntries), "instance")],
+        queries: [maxBy(selected(node.logEntries), "instance")],
       }),
       timeSeries("Learner lag", {
         description: "Log entries that a learner must still replicate before it can be promoted.",
@@ -124,7 +124,7 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: D
 
 function latencyRow({
   metrics: { node, engine },
-  select: { nodes, chosen },
+  select: { nodes, selected },
   alerts: { thresholds },
 }: DashboardContext): Row {
   return {
@@ -138,21 +138,21 @@ function latencyRow({
       timeSeries("WAL fsync latency (p99)", {
         description: "A slow disk slows down every write and causes missed heartbeats.",
         unit: units.seconds,
-        queries: [quantileBy(0.99, engine.fsync, chosen, "instance")],
+        queries: [quantileBy(0.99, engine.fsync, selected, "instance")],
         thresholds: badFrom(toSeconds(thresholds.fsync)),
         alerts: ["SlowFsync"],
       }),
       timeSeries("Backend commit latency (p99)", {
         description: "Time that etcd takes to commit applied changes to its database file.",
         unit: units.seconds,
-        queries: [quantileBy(0.99, engine.commit, chosen, "instance")],
+        queries: [quantileBy(0.99, engine.commit, selected, "instance")],
         thresholds: badFrom(toSeconds(thresholds.commit)),
         alerts: ["SlowCommit"],
       }),
       timeSeries("Peer round-trip time (p99)", {
         description: "Round-trip time between members. The election timeout must be at least ten times as long.",
         unit: units.seconds,
-        queries: [quantileBy(0.99, engine.peerRoundTrip, chosen, "instance")],
+        queries: [quantileBy(0.99, engine.peerRoundTrip, selected, "instance")],
       }),
       timeSeries("Commit latency seen by nodes", {
         description: "Median, p99 and maximum of the last 1024 durable commits.",
@@ -162,7 +162,7 @@ function latencyRow({
       timeSeries("Clock skew", {
         description: "The largest offset that each node measures between its clock and another node's.",
         unit: units.seconds,
-        queries: [maxBy(`abs(${chosen(node.clockSkew)})`, "instance")],
+        queries: [maxBy(`abs(${selected(node.clockSkew)})`, "instance")],
         thresholds: badFrom(toSeconds(thresholds.clockSkew)),
         alerts: ["ClockSkew"],
       }),

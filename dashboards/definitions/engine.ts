@@ -6,10 +6,10 @@ import { badBelow, badFrom, yesOrNo } from "../kit/thresholds.ts";
 
 export function databaseRow({
   metrics: { node, engine },
-  select: { nodes, chosen },
+  select: { nodes, selected },
   alerts: { thresholds },
 }: DashboardContext): Row {
-  const quotaUsage = `${maximum(chosen(engine.databaseSize), "instance")} / ${maximum(chosen(engine.quota), "instance")}`;
+  const quotaUsage = `${maximum(selected(engine.databaseSize), "instance")} / ${maximum(selected(engine.quota), "instance")}`;
   return {
     title: "Database",
     panels: [
@@ -17,7 +17,7 @@ export function databaseRow({
         description: "Whether the store of every node accepts writes.",
         height: 8,
         queries: [{ expression: minimum(nodes(node.storeHealthy)), legend: "stores" }],
-        meanings: yesOrNo({ text: "unhealthy", color: "red" }, { text: "healthy", color: "green" }),
+        mappings: yesOrNo({ text: "unhealthy", color: "red" }, { text: "healthy", color: "green" }),
         alerts: ["StoreUnhealthy"],
       }),
       bars("Quota usage", {
@@ -34,8 +34,8 @@ export function databaseRow({
         description: "Total size on disk, and the size in use. Defragmentation reclaims the difference.",
         unit: units.bytes,
         queries: [
-          maxBy(chosen(engine.databaseSize), "instance"),
-          { expression: maximum(chosen(engine.databaseSizeInUse), "instance"), legend: "{{instance}} in use" },
+          maxBy(selected(engine.databaseSize), "instance"),
+          { expression: maximum(selected(engine.databaseSizeInUse), "instance"), legend: "{{instance}} in use" },
         ],
       }),
       timeSeries("Keys and watches", {
@@ -52,7 +52,7 @@ export function databaseRow({
   };
 }
 
-export function engineRow({ metrics: { engine }, select: { chosen } }: DashboardContext): Row {
+export function engineRow({ metrics: { engine }, select: { selected } }: DashboardContext): Row {
   return {
     title: "etcd",
     panels: [
@@ -60,19 +60,19 @@ export function engineRow({ metrics: { engine }, select: { chosen } }: Dashboard
         description: "CPU cores in use.",
         decimals: 2,
         width: 6,
-        queries: [sumBy(rate(chosen(engine.cpuSeconds)), "instance")],
+        queries: [sumBy(rate(selected(engine.cpuSeconds)), "instance")],
       }),
       timeSeries("etcd memory", {
         description: "Resident memory.",
         unit: units.bytes,
         width: 6,
-        queries: [maxBy(chosen(engine.residentMemory), "instance")],
+        queries: [maxBy(selected(engine.residentMemory), "instance")],
       }),
       timeSeries("etcd file descriptors", {
         description: "Open files and connections.",
         unit: units.count,
         width: 6,
-        queries: [maxBy(chosen(engine.openFiles), "instance")],
+        queries: [maxBy(selected(engine.openFiles), "instance")],
       }),
       table("etcd status", {
         description: "Whether each member's etcd is responding, and how often it has restarted.",
@@ -81,10 +81,10 @@ export function engineRow({ metrics: { engine }, select: { chosen } }: Dashboard
         columns: [
           {
             title: "Up",
-            expression: maximum(chosen(engine.up), "instance"),
+            expression: maximum(selected(engine.up), "instance"),
             thresholds: badBelow(1),
           },
-          { title: "Restarts", expression: maximum(chosen(engine.restarts), "instance") },
+          { title: "Restarts", expression: maximum(selected(engine.restarts), "instance") },
         ],
         alerts: ["EngineDown", "EngineRestarting"],
       }),

@@ -34,7 +34,7 @@ export function faultToleranceDashboard(context: DashboardContext): DashboardDef
   };
 }
 
-function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
+function stateRow({ metrics: { node }, select: { nodes, selected }, alerts: { thresholds } }: DashboardContext): Row {
   return {
     title: "Status",
     panels: [
@@ -89,15 +89,15 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
       states("Features", {
         description: "Which fault tolerance features are enabled. A feature is shown as off if it is off on any node.",
         width: 24,
-        queries: [minBy(chosen(node.faultToleranceEnabled), "feature")],
-        meanings: yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
+        queries: [minBy(selected(node.faultToleranceEnabled), "feature")],
+        mappings: yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
         alerts: ["FaultToleranceOff"],
       }),
     ],
   };
 }
 
-function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
+function healingRow({ metrics: { node }, select: { nodes, selected } }: DashboardContext): Row {
   const hourly = (metric: string, ...by: string[]) => sum(increase(nodes(metric), "1h"), ...by);
   const hourlyBy = counterBreakdown(nodes, maximum(nodes(node.faultToleranceEnabled)), "1h");
   const latency = (share: number, metric: string, legend: string) => ({
@@ -110,7 +110,7 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
       timeSeries("Health score by node", {
         description: "100% is fully healthy.",
         unit: units.share,
-        queries: [minBy(chosen(node.healthScore), "instance")],
+        queries: [minBy(selected(node.healthScore), "instance")],
         minimum: 0,
         maximum: 1,
         mayBeEmpty: "self-healing is disabled",
@@ -155,7 +155,7 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardC
   };
 }
 
-function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
+function recoveryRow({ metrics: { node }, select: { nodes, selected } }: DashboardContext): Row {
   return {
     title: "Failures",
     panels: [
@@ -163,7 +163,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         description: "The ten recovery conditions, and loss of quorum. `quorumkit-node recover` suggests a fix.",
         height: 10,
         queries: [maxBy(nodes(node.recoveryConditions), "condition")],
-        meanings: yesOrNo({ text: "clear", color: "green" }, { text: "detected", color: "red" }),
+        mappings: yesOrNo({ text: "clear", color: "green" }, { text: "detected", color: "red" }),
         alerts: ["RecoveryConditionFound"],
       }),
       timeSeries("Node failures (1h)", {
@@ -172,7 +172,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: Dashboard
         unit: units.count,
         width: 6,
         height: 10,
-        queries: [maxBy(increase(chosen(node.nodeFailures), "1h"), "instance")],
+        queries: [maxBy(increase(selected(node.nodeFailures), "1h"), "instance")],
         minimum: 0,
         thresholds: badFrom(1),
       }),
@@ -229,7 +229,7 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContex
   };
 }
 
-function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): Row {
+function costRow({ metrics: { node }, select: { selected } }: DashboardContext): Row {
   return {
     title: "Overhead",
     panels: [
@@ -237,7 +237,7 @@ function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): R
         description: "CPU usage of the node and its engine. 100% is one core.",
         unit: units.share,
         queries: [
-          { expression: `${maximum(chosen(node.faultToleranceCpu), "instance")} / 100`, legend: "{{instance}}" },
+          { expression: `${maximum(selected(node.faultToleranceCpu), "instance")} / 100`, legend: "{{instance}}" },
         ],
         minimum: 0,
         thresholds: neutral(),
@@ -246,14 +246,14 @@ function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): R
       timeSeries("Memory", {
         description: "Memory usage of the node and its engine.",
         unit: units.bytes,
-        queries: [maxBy(chosen(node.faultToleranceMemory), "instance")],
+        queries: [maxBy(selected(node.faultToleranceMemory), "instance")],
         minimum: 0,
         mayBeEmpty: "performance tracking is disabled",
       }),
       timeSeries("Prediction latency (p99)", {
         description: "Duration of one round of predictions.",
         unit: units.seconds,
-        queries: [quantileBy(0.99, node.predictionLatency, chosen, "instance")],
+        queries: [quantileBy(0.99, node.predictionLatency, selected, "instance")],
         thresholds: badAbove(0.1),
         mayBeEmpty: "predictive detection is disabled",
       }),

@@ -44,7 +44,7 @@ function backendRow({
       stat("Load balancer", {
         description: "Whether Prometheus can scrape the load balancer.",
         queries: [{ expression: minimum(loadBalancer(exporter.up)), legend: "load balancer" }],
-        meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
+        mappings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
         alerts: ["LoadBalancerDown"],
       }),
       stat("Ready backends", {
@@ -89,13 +89,13 @@ function backendRow({
       states("Backend status", {
         description: "A node that is out of rotation receives no traffic until it is ready again.",
         queries: [maxBy(loadBalancer(names.backendReady), "node_id")],
-        meanings: yesOrNo({ text: "out of rotation", color: "red" }, { text: "in rotation", color: "green" }),
+        mappings: yesOrNo({ text: "out of rotation", color: "red" }, { text: "in rotation", color: "green" }),
         alerts: ["LoadBalancerBackendOut"],
       }),
       states("Write routing", {
         description: "The node that receives writes, which is the leader.",
         queries: [maxBy(loadBalancer(names.backendLeads), "node_id")],
-        meanings: yesOrNo({ text: "no writes", color: "blue" }, { text: "writes", color: "purple" }),
+        mappings: yesOrNo({ text: "no writes", color: "blue" }, { text: "writes", color: "purple" }),
       }),
     ],
   };
@@ -167,7 +167,7 @@ function nginxRow({ metrics: { exporter }, select: { nginx } }: DashboardContext
         description: "Whether the exporter can reach nginx.",
         height: 8,
         queries: [{ expression: minimum(nginx(exporter.nginxUp)), legend: "nginx" }],
-        meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
+        mappings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
         alerts: ["NginxDown"],
       }),
       timeSeries("Open connections", {

@@ -22,12 +22,12 @@ export function nodeDashboard(context: DashboardContext): DashboardDefinition {
       diskRow(context),
       peerRow(context),
       healingRow(context),
-      ...(context.machine ? [hostRow(context)] : []),
+      ...(context.nodeExporter ? [hostRow(context)] : []),
     ],
   };
 }
 
-function overviewRow({ metrics: { node, process }, select: { chosen } }: DashboardContext): Row {
+function overviewRow({ metrics: { node, process }, select: { selected } }: DashboardContext): Row {
   const perNode = (expression: string): string => maximum(expression, "instance");
   return {
     title: "Overview",
@@ -44,19 +44,19 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
         columns: [
           {
             title: "Ready",
-            expression: withBuild(perNode(chosen(node.nodeStatus))),
+            expression: withBuild(perNode(selected(node.nodeStatus))),
             thresholds: badBelow(1),
           },
           {
             title: "Uptime",
-            expression: withBuild(perNode(`time() - ${chosen(process.startTime)}`)),
+            expression: withBuild(perNode(`time() - ${selected(process.startTime)}`)),
             unit: units.seconds,
             decimals: 1,
           },
-          { title: "Config generation", expression: withBuild(perNode(chosen(node.configGeneration))) },
+          { title: "Config generation", expression: withBuild(perNode(selected(node.configGeneration))) },
           {
             title: "Reload failed",
-            expression: withBuild(perNode(chosen(node.configReloadFailed))),
+            expression: withBuild(perNode(selected(node.configReloadFailed))),
             thresholds: badFrom(1, "orange"),
           },
         ],
@@ -66,14 +66,17 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
         description: "Requests that are being processed, excluding event streams.",
         height: 6,
         trend: true,
-        queries: [{ expression: sum(chosen(node.requestsInFlight)), legend: "requests" }],
+        queries: [{ expression: sum(selected(node.requestsInFlight)), legend: "requests" }],
         thresholds: neutral(),
       }),
       stat("Open circuit breakers", {
         description: "Circuit breakers that are blocking requests to a failing target.",
         height: 6,
         queries: [
-          { expression: orZero(sum(chosen(node.breakerOpen)), `sum(${chosen(node.nodeStatus)})`), legend: "breakers" },
+          {
+            expression: orZero(sum(selected(node.breakerOpen)), `sum(${selected(node.nodeStatus)})`),
+            legend: "breakers",
+          },
         ],
         thresholds: badFrom(1),
         alerts: ["BreakerOpen"],
@@ -83,13 +86,13 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: Dashboa
 
   /** Adds the node's version and engine as labels. */
   function withBuild(expression: string): string {
-    return `${expression} * on (instance) group_left (version, engine) ${maximum(chosen(node.buildInfo), "instance", "version", "engine")}`;
+    return `${expression} * on (instance) group_left (version, engine) ${maximum(selected(node.buildInfo), "instance", "version", "engine")}`;
   }
 }
 
-function processRow({ metrics: { node, engine, process }, select: { chosen }, alerts }: DashboardContext): Row {
-  const cores = (name: string): string => sum(rate(chosen(name)), "instance");
-  const memory = (name: string): string => maximum(chosen(name), "instance");
+function processRow({ metrics: { node, engine, process }, select: { selected }, alerts }: DashboardContext): Row {
+  const cores = (name: string): string => sum(rate(selected(name)), "instance");
+  const memory = (name: string): string => maximum(selected(name), "instance");
   return {
     title: "Process",
     panels: [
@@ -131,15 +134,15 @@ function processRow({ metrics: { node, engine, process }, select: { chosen }, al
       timeSeries("GC pause time", {
         description: "Mean duration of a garbage collection. Requests wait during the pause.",
         unit: units.seconds,
-        queries: [{ expression: mean(process.garbageCollection, chosen, "instance"), legend: "{{instance}}" }],
+        queries: [{ expression: mean(process.garbageCollection, selected, "instance"), legend: "{{instance}}" }],
       }),
     ],
   };
 }
 
-function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: DashboardContext): Row {
-  const used = `1 - ${maximum(chosen(node.diskFree), "instance")} / ${maximum(chosen(node.diskTotal), "instance")}`;
-  const files = `${maximum(chosen(process.openFiles), "instance")} / ${maximum(chosen(process.maximumFiles), "instance")}`;
+function diskRow({ metrics: { node, process }, select: { selected }, alerts }: DashboardContext): Row {
+  const used = `1 - ${maximum(selected(node.diskFree), "instance")} / ${maximum(selected(node.diskTotal), "instance")}`;
+  const files = `${maximum(selected(process.openFiles), "instance")} / ${maximum(selected(process.maximumFiles), "instance")}`;
   return {
     title: "Disk and files",
     panels: [
@@ -156,7 +159,7 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
         unit: units.bytes,
         queries: [
           {
-            expression: `clamp_min(${maximum(`predict_linear(${chosen(node.diskFree)}[1h], 4 * 3600)`, "instance")}, 0)`,
+            expression: `clamp_min(${maximum(`predict_linear(${selected(node.diskFree)}[1h], 4 * 3600)`, "instance")}, 0)`,
             legend: "{{instance}}",
           },
         ],
@@ -165,7 +168,7 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
       timeSeries("Disk size", {
         description: "Size of the disk that contains the data directory. A step up is a volume expansion.",
         unit: units.bytes,
-        queries: [maxBy(chosen(node.diskTotal), "instance")],
+        queries: [maxBy(selected(node.diskTotal), "instance")],
         alerts: ["VolumeExpansionAdvised"],
       }),
       timeSeries("File descriptors", {
@@ -182,16 +185,16 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Das
 function peerRow(context: DashboardContext): Row {
   const { metrics, select, alerts, peerToPeer } = context;
   const { node, p2p } = metrics;
-  const { chosen } = select;
-  const peers = { expression: maximum(chosen(p2p.peersConnected), "instance"), legend: "{{instance}} peers" };
-  const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
+  const { selected } = select;
+  const peers = { expression: maximum(selected(p2p.peersConnected), "instance"), legend: "{{instance}} peers" };
+  const perNode = (name: string): string => sum(rate(selected(name)), "instance");
   return {
     title: "Peers",
     panels: [
       timeSeries("Peer connections", {
         description: `Cluster nodes to which each node is connected${peerToPeer ? ", and its libp2p connections" : ""}.`,
         queries: [
-          { expression: maximum(chosen(node.nodesConnected), "instance"), legend: "{{instance}} nodes" },
+          { expression: maximum(selected(node.nodesConnected), "instance"), legend: "{{instance}} nodes" },
           ...(peerToPeer ? [peers] : []),
         ],
         alerts: ["ClusterSizeReduced"],
@@ -201,7 +204,7 @@ function peerRow(context: DashboardContext): Row {
         description:
           "Offset of each peer's clock from the node's clock. A negative value means that the peer is behind.",
         unit: units.seconds,
-        queries: [{ expression: chosen(node.clockSkew), legend: "{{instance}} to {{peer}}" }],
+        queries: [{ expression: selected(node.clockSkew), legend: "{{instance}} to {{peer}}" }],
         thresholds: badFrom(toSeconds(alerts.thresholds.clockSkew)),
         alerts: ["ClockSkew"],
       }),
@@ -215,18 +218,18 @@ function peerRow(context: DashboardContext): Row {
 }
 
 /** Panels for libp2p. */
-function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext): PanelDefinition[] {
-  const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
+function peerPanels({ metrics: { p2p }, select: { selected } }: DashboardContext): PanelDefinition[] {
+  const perNode = (name: string): string => sum(rate(selected(name)), "instance");
   return [
     timeSeries("Gossip messages", {
       description: "Load reports that the nodes exchange, by direction.",
       unit: units.perSecond,
-      queries: [sumBy(rate(chosen(p2p.gossipMessages)), "direction")],
+      queries: [sumBy(rate(selected(p2p.gossipMessages)), "direction")],
     }),
     timeSeries("Block transfers", {
       description: "Block traffic between nodes, by direction.",
       unit: units.bytesPerSecond,
-      queries: [sumBy(rate(chosen(p2p.blockBytes)), "direction")],
+      queries: [sumBy(rate(selected(p2p.blockBytes)), "direction")],
     }),
     timeSeries("Rejected and failed connections", {
       description: "Failed dials, rejected peers, and restarts of the libp2p worker.",
@@ -240,9 +243,9 @@ function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext):
   ];
 }
 
-function healingRow({ metrics: { node }, select: { chosen }, alerts }: DashboardContext): Row {
-  const present = `sum by (instance) (${chosen(node.nodeStatus)})`;
-  const count = (name: string): string => orZero(sum(increase(chosen(name), "1h"), "instance"), present);
+function healingRow({ metrics: { node }, select: { selected }, alerts }: DashboardContext): Row {
+  const present = `sum by (instance) (${selected(node.nodeStatus)})`;
+  const count = (name: string): string => orZero(sum(increase(selected(name), "1h"), "instance"), present);
   const attempts = count(node.healingAttempts);
   return {
     title: "Self-healing",
@@ -275,7 +278,7 @@ function healingRow({ metrics: { node }, select: { chosen }, alerts }: Dashboard
         description: "Time from the failure of a component until it was healthy again.",
         unit: units.seconds,
         mayBeEmpty: "nothing failed in this time range",
-        queries: [quantileBy(0.95, node.recoveryTime, chosen, "target")],
+        queries: [quantileBy(0.95, node.recoveryTime, selected, "target")],
         thresholds: badAbove(60),
       }),
     ],

@@ -9,7 +9,7 @@ const detectionOff = "predictive detection is disabled";
 /** The default confidence threshold of a spec, and the suspicion level at which the alert fires. */
 const [defaultConfidence, phiThreshold] = [0.8, 8];
 
-export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
+export function predictionRow({ metrics: { node }, select: { nodes, selected } }: DashboardContext): Row {
   const dailyBy = counterBreakdown(nodes, maximum(nodes(node.faultToleranceEnabled)), "1d");
   return {
     title: "Fault prediction",
@@ -18,7 +18,7 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
         description: "The highest confidence of any node that a signal is abnormal or soon will be.",
         unit: units.share,
         width: 12,
-        queries: [maxBy(chosen(node.predictionConfidence), "signal")],
+        queries: [maxBy(selected(node.predictionConfidence), "signal")],
         minimum: 0,
         maximum: 1,
         thresholds: badAbove(defaultConfidence),
@@ -52,7 +52,7 @@ export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: 
       timeSeries("Accuracy by node", {
         description: "Percentage of predictions that were confirmed in the performance tracking window.",
         unit: units.share,
-        queries: [maxBy(chosen(node.predictionAccuracy), "instance")],
+        queries: [maxBy(selected(node.predictionAccuracy), "instance")],
         minimum: 0,
         maximum: 1,
         mayBeEmpty: "no prediction has been evaluated",

@@ -29,13 +29,13 @@ function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Ro
         description: "The primary accepts writes. A standby serves reads from its replica.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionPrimary)), legend: "role" }],
-        meanings: yesOrNo({ text: "standby", color: "blue" }, { text: "primary", color: "green" }),
+        mappings: yesOrNo({ text: "standby", color: "blue" }, { text: "primary", color: "green" }),
       }),
       stat("Primary lease", {
         description: "Whether a region is renewing the primary lease. If none is, all regions reject writes.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionPrimaryAlive)), legend: "lease" }],
-        meanings: yesOrNo({ text: "not renewed", color: "red" }, { text: "renewed", color: "green" }),
+        mappings: yesOrNo({ text: "not renewed", color: "red" }, { text: "renewed", color: "green" }),
         alerts: ["RegionNoPrimary"],
       }),
       stat("Witnesses", {
@@ -43,7 +43,7 @@ function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Ro
           "Whether this region can reach a majority of the witnesses, which record which region is the primary.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionWitnessed)), legend: "witnesses" }],
-        meanings: yesOrNo({ text: "unreachable", color: "red" }, { text: "reachable", color: "green" }),
+        mappings: yesOrNo({ text: "unreachable", color: "red" }, { text: "reachable", color: "green" }),
         alerts: ["RegionWitnessesUnreachable"],
       }),
       stat("Epoch", {
@@ -58,7 +58,7 @@ function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Ro
           "The first region serves without the witnesses until all three regions are deployed. Until then, there is no regional failover.",
         width: 6,
         queries: [{ expression: maximum(nodes(node.regionPrimaryAlone)), legend: "alone" }],
-        meanings: yesOrNo({ text: "no", color: "green" }, { text: "yes: no failover", color: "orange" }),
+        mappings: yesOrNo({ text: "no", color: "green" }, { text: "yes: no failover", color: "orange" }),
         alerts: ["RegionFailoverNotArmed"],
       }),
       timeSeries("Witness availability", {
@@ -129,7 +129,7 @@ function drillRow({ metrics: { node }, select: { nodes } }: DashboardContext): R
         ...common,
         description: "Whether the latest drill failed over to another region and switched back.",
         queries: [{ expression: maximum(nodes(node.regionDrillSucceeded)), legend: "drill" }],
-        meanings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
+        mappings: yesOrNo({ text: "failed", color: "red" }, { text: "succeeded", color: "green" }),
         alerts: ["RegionDrillFailed"],
       }),
       stat("Time since latest drill", {

@@ -9,6 +9,6 @@ export function missingCopiesPanel({ metrics, select }: DashboardContext): Panel
     description: "Copies that a member should hold and does not. No other member may stop until it has them.",
     unit: units.count,
     minimum: 0,
-    queries: [maxBy(select.chosen(metrics.node.missingCopies), "instance")],
+    queries: [maxBy(select.selected(metrics.node.missingCopies), "instance")],
   });
 }

@@ -36,7 +36,7 @@ export function buildPanel(definition: PanelDefinition, { id, grid, runbooks }: 
   if (decimals !== undefined) builder.decimals(decimals);
   // Grafana displays this text if there is no data.
   if (mayBeEmpty !== undefined) builder.noValue(mayBeEmpty);
-  if ("meanings" in definition) builder.mappings([buildValueMap(definition.meanings)]);
+  if ("mappings" in definition) builder.mappings([buildValueMap(definition.mappings)]);
   if (alerts.length > 0) builder.links(alerts.map((alert) => runbookLink(runbooks, alert)));
   builder.colorScheme(new FieldColorBuilder().mode(colorMode(definition)));
   return builder;

@@ -14,7 +14,7 @@ export interface Selectors {
   /** All nodes of the cluster. */
   nodes: Selector;
   /** The nodes selected in the `$node` variable. */
-  chosen: Selector;
+  selected: Selector;
   loadBalancer: Selector;
   nginx: Selector;
   host: Selector;
@@ -40,7 +40,7 @@ export function createSelectors(system: SystemName): Selectors {
   const job = (name: string): Matchers => ({ job: `=${name}`, cluster: "=$cluster" });
   return {
     nodes: selector(job(nodeJobs[system])),
-    chosen: selector({ ...job(nodeJobs[system]), instance: "=~$node" }),
+    selected: selector({ ...job(nodeJobs[system]), instance: "=~$node" }),
     loadBalancer: selector(job(jobs.loadBalancer)),
     nginx: selector(job(jobs.nginx)),
     host: selector(job(jobs.nodeExporter)),

@@ -53,7 +53,7 @@ export function buildThresholds(thresholds: readonly Threshold[]): ThresholdsCon
     .steps(thresholds.map(({ from, color }) => ({ value: from, color })));
 }
 
-export function buildValueMap(meanings: Readonly<Record<string, ValueMapping>> = {}): ValueMap {
-  const options = Object.entries(meanings).map(([value, { text, color }], index) => [value, { text, color, index }]);
+export function buildValueMap(mappings: Readonly<Record<string, ValueMapping>> = {}): ValueMap {
+  const options = Object.entries(mappings).map(([value, { text, color }], index) => [value, { text, color, index }]);
   return { type: MappingType.ValueToText, options: Object.fromEntries(options) as ValueMap["options"] };
 }

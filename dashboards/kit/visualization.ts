@@ -178,11 +178,11 @@ function table({ columns, labels, sortBy }: TablePanel): TableBuilder {
   return builder;
 }
 
-function columnProperties({ unit = units.number, decimals, thresholds, meanings }: TableColumn): DynamicConfigValue[] {
+function columnProperties({ unit = units.number, decimals, thresholds, mappings }: TableColumn): DynamicConfigValue[] {
   return [
     { id: "unit", value: unit },
     ...(decimals === undefined ? [] : [{ id: "decimals", value: decimals }]),
-    ...(meanings === undefined ? [] : [{ id: "mappings", value: [buildValueMap(meanings)] }]),
+    ...(mappings === undefined ? [] : [{ id: "mappings", value: [buildValueMap(mappings)] }]),
     ...(thresholds === undefined
       ? []
       : [

@@ -14,9 +14,9 @@ export function findKubernetesConfigs(resources: readonly Resource[]): Kubernete
   const cached = cache.get(resources);
   if (cached !== undefined) return cached;
   const objects = listKubernetesObjects(resources);
-  const { configs, bad, read } = findPodConfigs(objects);
+  const { configs, invalidFiles, read } = findPodConfigs(objects);
   const others = objects.filter((object) => object.kind === "ConfigMap" && !read.has(object));
-  const result = { configs: [...configs, ...others.flatMap(findCompleteConfigs)], bad };
+  const result = { configs: [...configs, ...others.flatMap(findCompleteConfigs)], invalidFiles };
   cache.set(resources, result);
   return result;
 }

@@ -17,13 +17,13 @@ import { type ConfigPart, type DiscoveredConfig, secretOptions, withoutUnknown }
 
 export interface PodConfigs {
   configs: DiscoveredConfig[];
-  bad: Finding[];
+  invalidFiles: Finding[];
   /** The objects that a pod reads its config from. */
   read: ReadonlySet<KubernetesObject>;
 }
 
 /** The origin of a path in a container. */
-type FileSource = { object: KubernetesObject; key: string } | { unseen: "secret" | "other" };
+type FileSource = { object: KubernetesObject; key: string } | { unreadable: "secret" | "other" };
 
 /** A container, with everything that is needed to resolve its files. */
 interface ContainerScope {
@@ -35,7 +35,7 @@ interface ContainerScope {
 
 export function findPodConfigs(objects: readonly KubernetesObject[]): PodConfigs {
   const configs: DiscoveredConfig[] = [];
-  const bad = new Map<string, Finding>();
+  const invalidFiles = new Map<string, Finding>();
   const read = new Set<KubernetesObject>();
   for (const workload of objects) {
     const template = getPodTemplate(workload);
@@ -47,12 +47,12 @@ export function findPodConfigs(objects: readonly KubernetesObject[]): PodConfigs
       for (const pod of listPodNames(scope, files)) {
         const sources = files.map((file) => resolveFileSource(scope, expandVariables(file, container, pod)));
         for (const source of sources) if ("object" in source) read.add(source.object);
-        const config = mergeConfigFiles(scope, pod ?? describeObject(workload), sources, bad);
+        const config = mergeConfigFiles(scope, pod ?? describeObject(workload), sources, invalidFiles);
         if (config !== undefined) configs.push(config);
       }
     }
   }
-  return { configs, bad: [...bad.values()], read };
+  return { configs, invalidFiles: [...invalidFiles.values()], read };
 }
 
 /** Returns the config files that a container starts a node with; empty if it runs something else. */
@@ -115,16 +115,16 @@ function resolveFileSource({ container, template, workload, objects }: Container
   const projected = listAt(volume, "projected", "sources");
   const candidates = (projected.length > 0 ? projected : [volume]).map((entry) => resolveVolumeSource(entry, path));
   const match = candidates.find((candidate) => candidate !== undefined);
-  if (match === undefined) return { unseen: "other" };
+  if (match === undefined) return { unreadable: "other" };
   const { kind, name, key } = match;
   const object = objects.find(
     (candidate) => candidate.kind === kind && candidate.name === name && candidate.namespace === workload.namespace,
   );
-  const unseen = kind === "Secret" ? "secret" : "other";
-  if (object === undefined) return { unseen };
+  const unreadable = kind === "Secret" ? "secret" : "other";
+  if (object === undefined) return { unreadable };
   const hasKey = key in stringMapAt(object.manifest, "data") || key in stringMapAt(object.manifest, "stringData");
   // A name with `*` matches all keys of that form.
-  return hasKey || key.includes("*") ? { object, key } : { unseen };
+  return hasKey || key.includes("*") ? { object, key } : { unreadable };
 }
 
 function isInDirectory(directory: string | undefined, file: string): boolean {
@@ -160,14 +160,14 @@ function mergeConfigFiles(
   { workload, container }: ContainerScope,
   node: string,
   sources: readonly FileSource[],
-  bad: Map<string, Finding>,
+  invalidFiles: Map<string, Finding>,
 ): DiscoveredConfig | undefined {
   const parts: ConfigPart[] = [];
-  const unseen: string[] = listOptionsSetByEnv(container);
+  const unreadable: string[] = listOptionsSetByEnv(container);
   for (const source of sources) {
-    if ("unseen" in source) {
-      if (source.unseen === "other") return undefined;
-      unseen.push(...secretOptions);
+    if ("unreadable" in source) {
+      if (source.unreadable === "other") return undefined;
+      unreadable.push(...secretOptions);
       continue;
     }
     const { object, key } = source;
@@ -175,14 +175,14 @@ function mergeConfigFiles(
     const values = readConfigText(getKeyContent(object, key) ?? "");
     if (values === undefined) {
       const message = `${title}, ${key} is not a YAML map, so a node cannot start with it; write options as KEY: VALUE`;
-      bad.set(`${object.resource.urn} ${key}`, { urn: object.resource.urn, message });
+      invalidFiles.set(`${object.resource.urn} ${key}`, { urn: object.resource.urn, message });
       return undefined;
     }
     parts.push({ urn: object.resource.urn, title, file: key, values });
   }
   const { wire, unknown } = withoutUnknown(parts.reduce<Values>((below, { values }) => layer(below, values), {}));
   const cluster = `${workload.namespace}/${stringAt(wire, "cluster", "name") ?? workload.labels["app.kubernetes.io/instance"] ?? ""}`;
-  return { node, cluster, parts, wire, unknown: [...new Set([...unknown, ...unseen])] };
+  return { node, cluster, parts, wire, unknown: [...new Set([...unknown, ...unreadable])] };
 }
 
 /** Parses a file if its name marks it as YAML or JSON. */

@@ -66,8 +66,8 @@ export function evaluateClusterRule(id: string, resources: readonly Resource[]):
         const described = describeProblem({ severity: rule.severity, path: optionPath, message, want, rule: id });
         const [config] = cluster.configs;
         const isNumber = clusterOnlyFields.some((name) => name === path);
-        const blamed = isNumber || config === undefined ? undefined : findSourcePart(config, optionPath)?.urn;
-        return { urn: blamed ?? urn, message: `${optionPath}: ${described}` };
+        const sourceUrn = isNumber || config === undefined ? undefined : findSourcePart(config, optionPath)?.urn;
+        return { urn: sourceUrn ?? urn, message: `${optionPath}: ${described}` };
       });
   });
 }

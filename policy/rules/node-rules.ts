@@ -30,7 +30,10 @@ export function createRulePolicies(): Policy[] {
         "Every option in a node config must exist in the schema, have the right type and be within its range.",
       severity: "error",
       each: (resource) => checkResource(resource, isFieldError),
-      all: (resources) => [...findKubernetesConfigs(resources).bad, ...checkKubernetesConfigs(resources, isFieldError)],
+      all: (resources) => [
+        ...findKubernetesConfigs(resources).invalidFiles,
+        ...checkKubernetesConfigs(resources, isFieldError),
+      ],
     },
     ...listEnforcedRules().map(({ id, severity, description }) => ({
       name: id,
@@ -76,20 +79,20 @@ function checkKubernetesConfigs(resources: readonly Resource[], isRelevant: (pro
 
 /** Merges the same problem in several nodes into one finding if it originates from one resource. */
 function collectFindings(configs: readonly DiscoveredConfig[], isRelevant: (problem: Problem) => boolean): Finding[] {
-  const findings = new Map<string, { urn: string; text: string; places: Set<string>; nodes: Set<string> }>();
+  const findings = new Map<string, { urn: string; text: string; locations: Set<string>; nodes: Set<string> }>();
   for (const config of configs) {
     for (const problem of validateConfig(config).problems.filter(isRelevant)) {
       const { urn = "", title = "", file = "" } = findSourcePart(config, problem.path) ?? {};
       const text = formatProblem(problem);
       const key = JSON.stringify([urn, text]);
-      const finding = findings.get(key) ?? { urn, text, places: new Set([title]), nodes: new Set() };
-      finding.places.add(file);
+      const finding = findings.get(key) ?? { urn, text, locations: new Set([title]), nodes: new Set() };
+      finding.locations.add(file);
       finding.nodes.add(config.node);
       findings.set(key, finding);
     }
   }
-  return [...findings.values()].map(({ urn, text, places, nodes }) => {
-    const location = [...places].filter((source) => source !== "").join(", ");
+  return [...findings.values()].map(({ urn, text, locations, nodes }) => {
+    const location = [...locations].filter((source) => source !== "").join(", ");
     const subject = `${nodes.size === 1 ? "node" : "nodes"} ${[...nodes].join(", ")}`;
     return { urn, message: `${subject}${location === "" ? "" : ` (${location})`}: ${text}` };
   });

@@ -108,7 +108,7 @@ function apply(entry: Entry, value: unknown, context: WalkContext): void {
   const got = secret ? hidden : value;
   const converted = entry.conversion === undefined ? value : entry.conversion.convert(value);
   if (entry.conversion !== undefined && converted === undefined) {
-    const want = entry.conversion.wants;
+    const want = entry.conversion.expected;
     const message = `${leafName(context)} must be ${want}, got ${show(got)}`;
     draft.problem({ path: from, message, got, want, rule: "type", ...rulingField(entry) });
     return;

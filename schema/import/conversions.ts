@@ -4,7 +4,7 @@ import type { Conversion } from "./types.ts";
 const isCount = (value: unknown): value is number => typeof value === "number" && Number.isInteger(value) && value >= 0;
 
 function number(expected: string, write: (value: number) => string): Conversion {
-  return { wants: expected, convert: (value) => (isCount(value) ? write(value) : undefined) };
+  return { expected, convert: (value) => (isCount(value) ? write(value) : undefined) };
 }
 
 /** `5000` -> `5s`, `150` -> `150ms`. */
@@ -29,13 +29,13 @@ export const bytes = number("a whole number of bytes", (value) => {
 
 /** `8` -> `"8"`, because a CPU quantity is a string. */
 export const cpuQuantity: Conversion = {
-  wants: "a number of cores",
+  expected: "a number of cores",
   convert: (value) => (typeof value === "number" ? String(value) : typeof value === "string" ? value : undefined),
 };
 
 export function enumMapping(table: Readonly<Record<string, unknown>>): Conversion {
   return {
-    wants: `one of ${Object.keys(table).join(", ")}`,
+    expected: `one of ${Object.keys(table).join(", ")}`,
     convert: (value) => (typeof value === "string" && Object.hasOwn(table, value) ? table[value] : undefined),
   };
 }
@@ -44,30 +44,30 @@ const logLevels = { debug: "debug", info: "info", warn: "warn", warning: "warn",
 
 /** Maps the log levels of Python and the other systems. */
 export const logLevel: Conversion = {
-  wants: "one of DEBUG, INFO, WARNING, ERROR, CRITICAL",
+  expected: "one of DEBUG, INFO, WARNING, ERROR, CRITICAL",
   convert: (value) => (typeof value === "string" ? enumMapping(logLevels).convert(value.toLowerCase()) : undefined),
 };
 
 export function fromBoolean(whenTrue: unknown, whenFalse: unknown): Conversion {
   return {
-    wants: "true or false",
+    expected: "true or false",
     convert: (value) => (value === true ? whenTrue : value === false ? whenFalse : undefined),
   };
 }
 
 export const toList: Conversion = {
-  wants: "a string",
+  expected: "a string",
   convert: (value) => (typeof value === "string" ? [value] : undefined),
 };
 
 export const length: Conversion = {
-  wants: "a list",
+  expected: "a list",
   convert: (value) => (Array.isArray(value) ? value.length : undefined),
 };
 
 /** `-1` -> `1`. The direction is a separate option. */
 export const magnitude: Conversion = {
-  wants: "a whole number",
+  expected: "a whole number",
   convert: (value) => (typeof value === "number" && Number.isInteger(value) ? Math.abs(value) : undefined),
 };
 
@@ -81,19 +81,19 @@ function splitAddress(value: unknown): { host: string; port: number } | undefine
 
 /** `0.0.0.0:8080` -> `0.0.0.0`. */
 export const addressHost: Conversion = {
-  wants: "an address and a port, for example 0.0.0.0:8080",
+  expected: "an address and a port, for example 0.0.0.0:8080",
   convert: (value) => splitAddress(value)?.host,
 };
 
 /** `0.0.0.0:8080` -> `8080`. */
 export const addressPort: Conversion = {
-  wants: "an address and a port, for example 0.0.0.0:8080",
+  expected: "an address and a port, for example 0.0.0.0:8080",
   convert: (value) => splitAddress(value)?.port,
 };
 
 /** `/ip4/node-1/tcp/4001` -> `/dns4/node-1/tcp/4001`, because a hostname is not an IP address. */
 export const multiaddrs: Conversion = {
-  wants: "a list of multiaddrs",
+  expected: "a list of multiaddrs",
   convert: (value) =>
     Array.isArray(value)
       ? value.map((address: unknown) =>
@@ -106,6 +106,6 @@ export const multiaddrs: Conversion = {
 
 /** `coordinator.duckdb` -> `coordinator.db`. */
 export const sqliteFile: Conversion = {
-  wants: "a file path",
+  expected: "a file path",
   convert: (value) => (typeof value === "string" ? value.replace(/\.duckdb$/, ".db") : undefined),
 };

@@ -90,7 +90,7 @@ export const coordinator: Format = {
 
 function finishMembers(draft: Draft): void {
   const redundancy = draft.readBoolean("enable_redundancy");
-  const { alone: isSingleNode } = countPeers(draft, ["peers"], redundancy);
+  const { isSingleNode } = countPeers(draft, ["peers"], redundancy);
   if (redundancy !== undefined) {
     const reason = redundancy ? "a cluster is redundant if it has more than one member" : "the cluster has one member";
     const ruling = "coordinator.required_peers_vs_switch";

@@ -94,12 +94,12 @@ export const grape: Format = {
 
 function finishMembers(draft: Draft): void {
   const enabled = draft.readBoolean("cluster.enabled");
-  const { alone } = countPeers(draft, ["cluster", "peers"], enabled);
+  const { isSingleNode } = countPeers(draft, ["cluster", "peers"], enabled);
   if (enabled !== undefined) {
     const reason = enabled ? "clustering is enabled if there is more than one member" : "the cluster has one member";
     draft.note({ kind: "dropped", from: "cluster.enabled", reason, ruling: "import.members" });
   }
-  if (!alone || draft.get("consensus.peer_port") === undefined) return;
+  if (!isSingleNode || draft.get("consensus.peer_port") === undefined) return;
   draft.unset("consensus.peer_port");
   const reason = "a single node uses the embedded store, which has no Raft port";
   draft.note({ kind: "dropped", from: "node.raft_address", reason, ruling: "import.members" });

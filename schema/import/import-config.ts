@@ -33,11 +33,11 @@ export function importConfig(text: string, options: ImportOptions = {}): Importe
   if (content.config === undefined) return toRejectedImport(content.problems, content);
   const format = detectFormat(content.config, options.format ?? "auto");
   if (!("entries" in format)) return toRejectedImport([format], content);
-  const unfolded = format.wrapFragment?.(content.config) ?? { source: content.config };
-  const draft = new Draft(unfolded.source);
+  const wrapped = format.wrapFragment?.(content.config) ?? { source: content.config };
+  const draft = new Draft(wrapped.source);
   draft.set("system", format.name);
   for (const note of content.notes) draft.note(note);
-  if (unfolded.note !== undefined) draft.note(unfolded.note);
+  if (wrapped.note !== undefined) draft.note(wrapped.note);
   applyTable(format, draft);
   format.finish?.(draft);
   completeMembers(draft, content, options.members);

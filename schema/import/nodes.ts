@@ -36,14 +36,18 @@ export function importCommonValue(
 }
 
 /** Sets `members` to the number of peers plus this node, or to 1 if `enabled` is false. */
-export function countPeers(draft: Draft, path: readonly string[], enabled: boolean | undefined): { alone: boolean } {
+export function countPeers(
+  draft: Draft,
+  path: readonly string[],
+  enabled: boolean | undefined,
+): { isSingleNode: boolean } {
   const peers = valueAt(draft.source, path);
   const from = path.join(".");
-  if (!Array.isArray(peers) || peers.length === 0) return { alone: true };
-  const alone = enabled === false;
-  const reason = alone
+  if (!Array.isArray(peers) || peers.length === 0) return { isSingleNode: true };
+  const isSingleNode = enabled === false;
+  const reason = isSingleNode
     ? "clustering is disabled, so the peers are not counted"
     : "counted as the peers plus the node itself";
-  draft.convert(from, "members", alone ? 1 : peers.length + 1, { reason, ruling: "import.members" });
-  return { alone };
+  draft.convert(from, "members", isSingleNode ? 1 : peers.length + 1, { reason, ruling: "import.members" });
+  return { isSingleNode };
 }

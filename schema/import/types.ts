@@ -55,7 +55,7 @@ export interface Imported {
 /** Converts a value. Returns undefined for invalid input. */
 export interface Conversion {
   /** Describes the expected input, for the error message. */
-  wants: string;
+  expected: string;
   convert: (value: unknown) => unknown;
 }
 

@@ -9,7 +9,7 @@ type Path = readonly PropertyKey[];
 export interface PartialParse<Value> {
   value: Value;
   /** Dotted camelCase paths. */
-  doubtful: readonly string[];
+  unreliable: readonly string[];
 }
 
 /**
@@ -20,12 +20,12 @@ export function parsePartially<Value>(
   { schema, smallest }: { schema: z.ZodType<Value>; smallest: Record<string, unknown> },
   input: unknown,
 ): PartialParse<Value> | undefined {
-  const doubtful: string[] = [];
+  const unreliable: string[] = [];
   let rest = input;
   const seenErrors = new Set<string>();
   while (isMap(rest)) {
     const { data: value, error } = schema.safeParse(layer(smallest, rest));
-    if (error === undefined) return { value, doubtful: [...doubtful, ...missingPaths(smallest, input)] };
+    if (error === undefined) return { value, unreliable: [...unreliable, ...missingPaths(smallest, input)] };
     // The error persists if the invalid value is inherited and so cannot be removed.
     if (seenErrors.has(error.message)) return undefined;
     seenErrors.add(error.message);
@@ -36,21 +36,21 @@ export function parsePartially<Value>(
         if (badPath.length === 0) return undefined;
         rest = without(rest, badPath);
         const intended = unknown === undefined ? undefined : guessIntendedKey(schema, badPath, before);
-        doubtful.push(dotted(intended === undefined ? badPath : [...issue.path, intended]));
+        unreliable.push(dotted(intended === undefined ? badPath : [...issue.path, intended]));
       }
     }
   }
   return undefined;
 }
 
-/** Returns the result of `read`, or undefined if it accessed a `doubtful` path. */
+/** Returns the result of `read`, or undefined if it accessed a `unreliable` path. */
 export function readIfReliable<Value, Result>(
-  { value, doubtful }: PartialParse<Value>,
+  { value, unreliable }: PartialParse<Value>,
   read: (value: Value) => Result,
 ): Result | undefined {
   const accessed = new Set<string>();
   const track = (part: unknown, path: Path): unknown => {
-    const nested = doubtful.filter((badPath) => path.length === 0 || badPath.startsWith(`${dotted(path)}.`));
+    const nested = unreliable.filter((badPath) => path.length === 0 || badPath.startsWith(`${dotted(path)}.`));
     if (typeof part !== "object" || part === null || nested.length === 0) return part;
     return new Proxy(part, {
       get(target, key) {
@@ -65,7 +65,7 @@ export function readIfReliable<Value, Result>(
     });
   };
   const result = read(track(value, []) as Value);
-  return doubtful.some((badPath) => accessed.has(badPath)) ? undefined : result;
+  return unreliable.some((badPath) => accessed.has(badPath)) ? undefined : result;
 }
 
 const dotted = (path: Path) => path.map(String).join(".");

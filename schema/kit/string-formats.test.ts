@@ -79,7 +79,7 @@ test("lists the units for a size or duration without a valid one", () => {
   ]);
 });
 
-test("label-refusals: lists the allowed characters for a node label's value and name", () => {
+test("lists the allowed characters for a node label's value and name", () => {
   assert.deepEqual(errorMessages({ node: { labels: { ownerName: "O'Brien & Söhne", "cost centre": "a" } } }), [
     `node.labels.ownerName: ownerName must be a label value: up to 63 letters (A to Z) and digits, with . _ - inside, for example team-a, got "O'Brien & Söhne"`,
     'node.labels.cost centre: a key of labels must be a label name: up to 63 letters (A to Z) and digits, with . _ / - inside, for example disk, got "cost centre"',

@@ -60,20 +60,20 @@ export function validateOver<Value>(
   model: Model<Value>,
   presets: Readonly<Record<string, unknown>>,
   input: unknown,
-  doubtful: readonly string[] = [],
+  unreliable: readonly string[] = [],
 ): Validation<Value> {
-  const validation = validate(model, isMap(input) ? layer(presets, input) : input, doubtful);
+  const validation = validate(model, isMap(input) ? layer(presets, input) : input, unreliable);
   if (validation.warnings.length === 0) return validation;
   const { warnings } = validate(model, layer(model.smallest, presets));
   const inherited = new Set(warnings.map((warning) => canonicalJson(warning)));
   return { ...validation, warnings: validation.warnings.filter((warning) => !inherited.has(canonicalJson(warning))) };
 }
 
-/** Validates a value with camelCase keys. A rule is skipped if it reads an invalid value or one of the `doubtful` paths. */
+/** Validates a value with camelCase keys. A rule is skipped if it reads an invalid value or one of the `unreliable` paths. */
 export function validate<Value>(
   model: Model<Value>,
   input: unknown,
-  doubtful: readonly string[] = [],
+  unreliable: readonly string[] = [],
 ): Validation<Value> {
   const parsed = model.schema.safeParse(input, { reportInput: true });
   const variables = findVariablePaths(model.schema, input);
@@ -81,13 +81,13 @@ export function validate<Value>(
   const fieldProblems = describeIssues(model.schema, input, parsed.error?.issues ?? []).filter(
     ({ path }) => !variableProblems.some((problem) => problem.path === path),
   );
-  const partial = parsed.success ? { value: parsed.data, doubtful: [] } : parsePartially(model, input);
-  const others = [...doubtful, ...variables.map((path) => path.join("."))];
+  const partial = parsed.success ? { value: parsed.data, unreliable: [] } : parsePartially(model, input);
+  const others = [...unreliable, ...variables.map((path) => path.join("."))];
   const ruleProblems =
     partial === undefined
       ? []
       : model.rules.flatMap((rule) =>
-          runRule(model.schema, rule, { ...partial, doubtful: [...partial.doubtful, ...others] }),
+          runRule(model.schema, rule, { ...partial, unreliable: [...partial.unreliable, ...others] }),
         );
   const problems = [...fieldProblems, ...variableProblems, ...ruleProblems];
   const errors = problems.filter((problem) => problem.severity === "error");

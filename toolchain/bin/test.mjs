@@ -24,8 +24,8 @@ For the system tests, which use real engines: npm run test:system -- --help`;
 const { TEST_SEED = "1", TEST_CASES = "10" } = process.env;
 
 await runCommand({ name: "npm test", help, positionals: true }, async (_values, requested) => {
-  const { beside, smoke } = listSteps(root);
-  const names = [...beside.flat(), smoke].map(({ name }) => name);
+  const { parallel, smoke } = listSteps(root);
+  const names = [...parallel.flat(), smoke].map(({ name }) => name);
   const unknown = requested.filter((name) => !names.includes(name));
   if (unknown.length > 0) {
     throw new Problem("Selecting the steps", `unknown step: ${unknown.join(", ")}`, [
@@ -45,7 +45,7 @@ await runCommand({ name: "npm test", help, positionals: true }, async (_values, 
   const runAll = async (/** @type {Phase[]} */ phases) => {
     for (const phase of phases.filter(isRequested)) await run(phase);
   };
-  await Promise.all(beside.map(runAll));
+  await Promise.all(parallel.map(runAll));
   await runAll([smoke]);
   progress.clear();
   return printTotals(results);

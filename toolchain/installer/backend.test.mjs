@@ -53,13 +53,13 @@ test("defaults to a local backend and a passphrase file, and logs both", async (
   const folder = temporaryFolder(context);
   const env = { PATH: process.env.PATH, PULUMI_HOME: join(folder, "pulumi"), XDG_CONFIG_HOME: folder };
   /** @type {string[]} */
-  const said = [];
-  const added = await prepareBackend(cli, (message) => said.push(message), env);
+  const messages = [];
+  const added = await prepareBackend(cli, (message) => messages.push(message), env);
   assert.equal(calls(), "login --local\n");
   assert.deepEqual(added, { PULUMI_CONFIG_PASSPHRASE_FILE: passphraseFile(env) });
-  assert.equal(said.length, 2);
+  assert.equal(messages.length, 2);
   assert.ok(
-    !said.join().includes(readFileSync(passphraseFile(env), "utf8").trim()),
+    !messages.join().includes(readFileSync(passphraseFile(env), "utf8").trim()),
     "the passphrase itself is never said",
   );
 });

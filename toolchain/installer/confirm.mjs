@@ -13,11 +13,11 @@ export async function confirm(lines, yes) {
   (output || process.stderr).write(`\n${lines.join("\n")}\n\n`);
   if (!output) return true;
   const prompt = createInterface({ input: process.stdin, output });
-  const answer = await new Promise((resolve) => {
+  const reply = await new Promise((resolve) => {
     // Ctrl-C and Ctrl-D close the prompt.
     prompt.once("close", () => resolve(""));
     prompt.question("Continue? [y/N] ", resolve);
   });
   prompt.close();
-  return /^y(?:es)?$/i.test(answer.trim());
+  return /^y(?:es)?$/i.test(reply.trim());
 }

@@ -259,14 +259,14 @@ export function findAffectedParts(changed) {
 }
 
 /**
- * Lists the steps of `npm test`. The lists in `beside` run in parallel, each in order. The smoke tests run last, because
+ * Lists the steps of `npm test`. The lists in `parallel` run in parallel, each in order. The smoke tests run last, because
  * they must not compete for the host.
  * @param {string} root
- * @returns {{ beside: Phase[][], smoke: Phase }}
+ * @returns {{ parallel: Phase[][], smoke: Phase }}
  */
 export function listSteps(root) {
   return {
-    beside: [
+    parallel: [
       [
         { name: "types", command: ["typescript-native/bin/tsc", "--noEmit"] },
         { name: "format", command: ["oxfmt/bin/oxfmt", "--check"] },

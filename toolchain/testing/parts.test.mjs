@@ -31,7 +31,7 @@ test("every test file is run, either by `npm test` or by one part", () => {
   );
   const engines = listParts(root).filter(({ name }) => name !== "properties");
   assert.deepEqual(engines.flatMap(({ files = [] }) => files).sort(), system.toSorted());
-  const [, [units] = []] = listSteps(root).beside;
+  const [, [units] = []] = listSteps(root).parallel;
   assert.deepEqual(units?.files, unit);
   assert.ok(system.includes(listSteps(root).smoke.files?.[0] ?? ""));
 });

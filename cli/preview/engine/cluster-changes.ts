@@ -1,11 +1,11 @@
 /** Finds the clusters in the engine's steps, and the effect on each node. */
 import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { type ClusterChange, formatList, type NodeChange, type NodeOption } from "../clusters.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
+import { type ClusterChange, formatList, type NodeChange, type NodeOption } from "../clusters.ts";
 import { describeChange } from "../values.ts";
-import { type Step } from "./steps.ts";
+import type { Step } from "./steps.ts";
 
 /** The resources that carry the config of one node. */
 const nodeTypes = ["quorumkit:host:NodeProcess", "quorumkit:host:NodeUnit", "quorumkit:host:NodeConfigFile"];
@@ -25,7 +25,7 @@ const inert =
 const predictable =
   /^(?:metadata\.(?:labels|annotations)|spec\.template|spec\.persistentVolumeClaimRetentionPolicy\.whenDeleted)\b/;
 
-/** Nodes, and the steps that their fates account for. */
+/** Nodes, and the steps that their outcomes account for. */
 interface NodeChanges {
   nodes: NodeChange[];
   steps: Step[];
@@ -34,7 +34,7 @@ interface NodeChanges {
 /** Returns a stack's clusters with all their nodes. A step that is not `explained` must be evaluated separately. */
 export function findClusters(all: readonly Step[]): { clusters: ClusterChange[]; explained: ReadonlySet<Step> } {
   // An import changes only the state. If the resource differs from the program, a second step follows.
-  const steps = all.filter(({ becomes }) => becomes !== "import" && becomes !== "other");
+  const steps = all.filter(({ action }) => action !== "import" && action !== "other");
   const found = [...Map.groupBy(steps.filter(carriesNodes), ({ parent }) => parent)].map(([parent, carriers]) => {
     const siblings = steps.filter((step) => step.parent === parent);
     const parts = carriers.map((step) =>
@@ -72,10 +72,10 @@ function analyzeNode(step: Step, siblings: readonly Step[]): NodeChanges {
   // Resource names, unlike inputs, are never secret.
   const base = step.name.replace(/-config$/, "");
   const container = siblings.find(
-    ({ type, name, becomes }) =>
+    ({ type, name, action }) =>
       type === containerType &&
       [base, `${base}-container`].includes(name) &&
-      (becomes === "delete") === (step.becomes === "delete"),
+      (action === "delete") === (step.action === "delete"),
   );
   const { id, role } = mapAt(getConfig(step), "node");
   const options = getChangedOptions(step);
@@ -83,39 +83,40 @@ function analyzeNode(step: Step, siblings: readonly Step[]): NodeChanges {
     id: typeof id === "string" ? id : step.name,
     member: role !== "gateway",
     options,
-    ...predictFate(step, container, options),
+    ...predictOutcome(step, container, options),
   };
   return { nodes: [node], steps: container === undefined ? [step] : [step, container] };
 }
 
-function predictFate(
+function predictOutcome(
   step: Step,
   container: Step | undefined,
   options: readonly NodeOption[],
-): Pick<NodeChange, "fate" | "cause"> {
+): Pick<NodeChange, "outcome" | "cause"> {
   const runner = container ?? step;
-  if (step.becomes === "delete") return { fate: runner.retained ? "unmanaged" : "leaves" };
-  if (runner.becomes === "replace" && runner.retained) {
-    return { fate: "unknown", cause: "it is replaced, but retainOnDelete leaves the old one running" };
+  if (step.action === "delete") return { outcome: runner.retained ? "unmanaged" : "leaves" };
+  if (runner.action === "replace" && runner.retained) {
+    return { outcome: "unknown", cause: "it is replaced, but retainOnDelete leaves the old one running" };
   }
-  if (step.becomes === "create" && (container === undefined || container.becomes === "create"))
-    return { fate: "starts" };
+  if (step.action === "create" && (container === undefined || container.action === "create"))
+    return { outcome: "starts" };
   const paths = step.changes.map(({ path }) => path);
-  if (step.becomes === "update" && (paths.length === 0 || hasUnknownConfig(step, options))) return unknownConfig;
-  if (container?.changes.some(({ path }) => path === "image")) return { fate: "restarts", cause: "the image changes" };
+  if (step.action === "update" && (paths.length === 0 || hasUnknownConfig(step, options))) return unknownConfig;
+  if (container?.changes.some(({ path }) => path === "image"))
+    return { outcome: "restarts", cause: "the image changes" };
   if (paths.some((path) => path.startsWith("runtime")))
-    return { fate: "restarts", cause: "the runtime version changes" };
-  if (options.some(({ apply }) => apply !== "hot")) return { fate: "restarts" };
-  if ([step.becomes, container?.becomes].includes("replace"))
-    return { fate: "restarts", cause: "its resource is replaced" };
+    return { outcome: "restarts", cause: "the runtime version changes" };
+  if (options.some(({ apply }) => apply !== "hot")) return { outcome: "restarts" };
+  if ([step.action, container?.action].includes("replace"))
+    return { outcome: "restarts", cause: "its resource is replaced" };
   const others = step.changes.filter(({ path }) => !reloaded.test(path) && !inert.test(path));
   const inputs = others.filter(({ input }) => input).map(({ path }) => path);
   if (others.length > 0)
-    return { fate: "restarts", cause: inputs.length === 0 ? undefined : `${formatList(inputs)} will change` };
-  return { fate: options.length > 0 || paths.some((path) => reloaded.test(path)) ? "reloads" : "stays" };
+    return { outcome: "restarts", cause: inputs.length === 0 ? undefined : `${formatList(inputs)} will change` };
+  return { outcome: options.length > 0 || paths.some((path) => reloaded.test(path)) ? "reloads" : "stays" };
 }
 
-const unknownConfig = { fate: "unknown", cause: "its config is known only during the update" } as const;
+const unknownConfig = { outcome: "unknown", cause: "its config is known only during the update" } as const;
 
 /** The provider lists no options if a part of the config is unknown. */
 function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOption[]): boolean {
@@ -125,10 +126,10 @@ function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOpt
 
 /** Handles the members of a StatefulSet. The resource holds the config of the first member. */
 function analyzePods(step: Step, siblings: readonly Step[]): NodeChanges {
-  const [before, after] = [getNodeIds(step.old), step.becomes === "delete" ? [] : getNodeIds(step.new)];
+  const [before, after] = [getNodeIds(step.old), step.action === "delete" ? [] : getNodeIds(step.new)];
   if (before === undefined || after === undefined) {
-    const fate = step.becomes === "same" ? { fate: "stays" as const } : unknownConfig;
-    return { nodes: [{ id: step.name, member: true, options: [], ...fate }], steps: [step] };
+    const outcome = step.action === "same" ? { outcome: "stays" as const } : unknownConfig;
+    return { nodes: [{ id: step.name, member: true, options: [], ...outcome }], steps: [step] };
   }
   const set = siblings.find(
     ({ type, name }) => type === statefulSetType && name === step.name.replace(/before$/, "nodes"),
@@ -138,14 +139,14 @@ function analyzePods(step: Step, siblings: readonly Step[]): NodeChanges {
   // `rolls` is a secret, so only the provider can compare it.
   const podsRestart =
     step.changes.some(({ path }) => path === "rolls") || paths.some((path) => path.startsWith("spec.template"));
-  const predictPodFate = (id: string): Pick<NodeChange, "fate" | "cause"> => {
+  const predictPodOutcome = (id: string): Pick<NodeChange, "outcome" | "cause"> => {
     if (!after.includes(id))
-      return { fate: step.becomes === "delete" && set?.retained === true ? "unmanaged" : "leaves" };
-    if (!before.includes(id)) return { fate: "starts" };
+      return { outcome: step.action === "delete" && set?.retained === true ? "unmanaged" : "leaves" };
+    if (!before.includes(id)) return { outcome: "starts" };
     if (hasUnknownConfig(step, options)) return unknownConfig;
-    if (!podsRestart) return { fate: options.length > 0 ? "reloads" : "stays" };
+    if (!podsRestart) return { outcome: options.length > 0 ? "reloads" : "stays" };
     return {
-      fate: "restarts",
+      outcome: "restarts",
       cause: options.some(({ apply }) => apply !== "hot") ? undefined : "the pod template changes",
     };
   };
@@ -154,14 +155,14 @@ function analyzePods(step: Step, siblings: readonly Step[]): NodeChanges {
       id,
       member: true,
       options: before.includes(id) && after.includes(id) ? options : [],
-      ...predictPodFate(id),
+      ...predictPodOutcome(id),
     };
   });
   const isPredictable = (path: string) =>
     predictable.test(path) || (path === "spec.replicas" && before.length !== after.length);
   const explainsSet =
-    set?.becomes === "update" ? paths.length > 0 && paths.every(isPredictable) : set?.becomes === step.becomes;
-  return { nodes, steps: step.becomes === "replace" ? [] : [step, ...(set !== undefined && explainsSet ? [set] : [])] };
+    set?.action === "update" ? paths.length > 0 && paths.every(isPredictable) : set?.action === step.action;
+  return { nodes, steps: step.action === "replace" ? [] : [step, ...(set !== undefined && explainsSet ? [set] : [])] };
 }
 
 /** Undefined if the list is secret or unknown. */
@@ -171,8 +172,8 @@ function getNodeIds({ nodes = [] }: Step["old"]): string[] | undefined {
 }
 
 /** Returns the options that the provider reported as changed, which include secret options. */
-export function getChangedOptions({ old, new: now, becomes }: Step): NodeOption[] {
-  if (becomes === "create" || becomes === "delete") return [];
+export function getChangedOptions({ old, new: now, action }: Step): NodeOption[] {
+  if (action === "create" || action === "delete") return [];
   return Object.entries(mapAt(now, onChangeProperty)).flatMap(([option, effect]) => {
     const sections = option.split(".");
     const name = sections.pop() ?? "";

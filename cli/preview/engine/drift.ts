@@ -18,7 +18,7 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
   const drifted = findDriftedResources(events);
   const { infos } = collectNotes(events);
   return toSteps(events)
-    .filter((step) => isCustomResource(step) && step.becomes !== "same" && !isDerivedChange(step))
+    .filter((step) => isCustomResource(step) && step.action !== "same" && !isDerivedChange(step))
     .map((step): Difference => {
       const notes = [...new Set(infos.filter(({ urn }) => urn === step.urn).map(({ text }) => text))];
       const what = describeDifference(step, notes);
@@ -73,8 +73,8 @@ function sameInputs(before: unknown, after: unknown): boolean {
 
 /** Describes a step by option and property names, because values may be secret. */
 function describeDifference(step: Step, notes: readonly string[]): string {
-  if (step.becomes === "create") return "the resource is missing";
-  if (step.becomes === "delete") return "the program no longer declares the resource";
+  if (step.action === "create") return "the resource is missing";
+  if (step.action === "delete") return "the program no longer declares the resource";
   const options = getChangedOptions(step).map(
     ({ option, before, after }) => `${option} is ${before}, expected ${after}`,
   );

@@ -16,7 +16,7 @@ import { describeStep, isRemoval, type Step } from "./steps.ts";
 /** A verdict, and the sentence that introduces the resources. */
 type Effect = readonly [Verdict, string];
 
-/** Returns findings for the changing steps. The `explained` steps are already covered by the nodes' fates. */
+/** Returns findings for the changing steps. The `explained` steps are already covered by the nodes' outcomes. */
 export function evaluateEffects(changing: readonly Step[], explained: ReadonlySet<Step>): Finding[] {
   const effects = changing.flatMap((step) => {
     const effect = hookEffect(step) ?? (explained.has(step) ? undefined : getEffect(step));
@@ -67,19 +67,19 @@ function hookEffect({ recorded }: Step): Effect | undefined {
 const unpredictable: Effect = ["unknown", "The effect of the change to these resources is unknown"];
 
 function getEffect(step: Step): Effect | undefined {
-  const { becomes, retained, recorded } = step;
-  if (becomes === "other") return ["unknown", "This release does not recognize the operation that Pulumi plans for"];
-  if (becomes === "import") return ["hot", "These resources are imported into the state"];
+  const { action, retained, recorded } = step;
+  if (action === "other") return ["unknown", "This release does not recognize the operation that Pulumi plans for"];
+  if (action === "import") return ["hot", "These resources are imported into the state"];
   const holdsData = recorded !== undefined && storedData(recorded)?.length !== 0;
-  if (becomes === "delete" && retained) {
+  if (action === "delete" && retained) {
     return isOwned(step) && !workloadTypes.test(step.type)
       ? undefined
       : ["hot", "These resources are only removed from the state, and remain unmanaged"];
   }
   if (!isOwned(step))
     return ["unknown", "These resources are not managed by quorumkit, so the effect of changing them is unknown"];
-  if (becomes === "create") return undefined;
-  if (becomes === "replace" && retained && holdsData) {
+  if (action === "create") return undefined;
+  if (action === "replace" && retained && holdsData) {
     return ["unknown", "These resources are replaced with empty ones, and their data is left behind"];
   }
   const rule = rules.find(

@@ -17,7 +17,7 @@ const policy = {
   },
 } as unknown as EngineEvent;
 
-const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, string | RegExp][] = [
+const cases: [string, { events?: EngineEvent[]; stderr?: string }, Verdict, string | RegExp][] = [
   [
     "mistakes in a stack file",
     { events: [diagnostic("error", "pulumi.InputPropertiesError: Pulumi.prod.yaml has 1 problem:\n  line 3\n")] },
@@ -97,10 +97,10 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     "unknown",
     /^The Kubernetes cluster is unreachable/,
   ],
-  ["a wrong passphrase", { complaint: "error: incorrect passphrase" }, "failed", /passphrase is missing or incorrect/],
+  ["a wrong passphrase", { stderr: "error: incorrect passphrase" }, "failed", /passphrase is missing or incorrect/],
   [
     "a damaged secret",
-    { complaint: "validating stack config: bad value: illegal base64 data" },
+    { stderr: "validating stack config: bad value: illegal base64 data" },
     "failed",
     /cannot be decrypted/,
   ],
@@ -118,9 +118,9 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
   ],
 ];
 
-for (const [name, { events = [], complaint = "" }, verdict, reason] of cases) {
+for (const [name, { events = [], stderr = "" }, verdict, reason] of cases) {
   test(`${name}: ${verdict}`, () => {
-    const failure = explainFailure({ complete: false, code: 1, events, complaint }, "prod");
+    const failure = explainFailure({ complete: false, code: 1, events, stderr }, "prod");
     assert.equal(failure.verdict, verdict);
     if (typeof reason === "string") assert.equal(failure.reason, reason);
     else assert.match(failure.reason, reason);

@@ -67,7 +67,7 @@ export function ranWithoutKubernetes({ events }: Pick<EngineRun, "events">): boo
 }
 
 /** Explains a run that is incomplete or could not reach Kubernetes. */
-export function explainFailure({ events, complaint, code }: EngineRun, stack: string): Failure {
+export function explainFailure({ events, stderr, code }: EngineRun, stack: string): Failure {
   const errors = events.flatMap(({ diagnosticEvent }) =>
     diagnosticEvent?.severity === "error" ? [diagnosticEvent] : [],
   );
@@ -84,7 +84,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   const connectionError = unreachable.find(([pattern]) => errors.some(({ message }) => pattern.test(message.trim())));
   if (connectionError !== undefined) return { verdict: "unknown", reason: connectionError[1], unreachable: true };
   if (ranWithoutKubernetes({ events })) return { verdict: "unknown", reason: noKubernetes, unreachable: true };
-  const known = startupErrors.find(([pattern]) => pattern.test(complaint));
+  const known = startupErrors.find(([pattern]) => pattern.test(stderr));
   if (known !== undefined) return { verdict: known[1], reason: known[2](stack) };
   const sources = [...new Set(errors.map(({ urn = "" }) => describeSource(urn)))];
   const where = sources.length === 0 ? "Pulumi" : sources.join(", ");

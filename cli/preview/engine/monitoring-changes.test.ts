@@ -12,9 +12,9 @@ test("finds alerts in files, ConfigMaps and Prometheus Operator objects", () => 
     (...names: string[]) => ({ data: { "alerts.yaml": stringify(rules(...names)) } }),
     (...names: string[]) => ({ spec: rules(...names) }),
   ];
-  for (const place of sources) {
+  for (const source of sources) {
     const { alerts } = findMonitoringChanges([
-      { becomes: "update", old: place("NodeDown", "DiskFull"), new: place("NodeDown", "QuorumLost") },
+      { action: "update", old: source("NodeDown", "DiskFull"), new: source("NodeDown", "QuorumLost") },
     ]);
     assert.deepEqual(alerts, { added: ["QuorumLost"], changed: [], removed: ["DiskFull"] });
   }
@@ -25,14 +25,14 @@ test("identifies dashboards by title", () => {
     files: { "shop.json": JSON.stringify({ title, panels: Array(panels).fill({}) }) },
   });
   const changed = (before: object, after: object) =>
-    findMonitoringChanges([{ becomes: "update", old: { ...before }, new: { ...after } }]).dashboards;
+    findMonitoringChanges([{ action: "update", old: { ...before }, new: { ...after } }]).dashboards;
   assert.deepEqual(changed(files("Shop", 1), files("Shop", 2)), { ...nothing, changed: ["Shop"] });
   assert.deepEqual(changed({}, files("Shop", 2)), { ...nothing, added: ["Shop"] });
 });
 
 test("ignores malformed files", () => {
   const files = { "alerts.yml": "alert: [", "shop.json": '{"panels"' };
-  assert.deepEqual(findMonitoringChanges([{ becomes: "create", old: {}, new: { files } }]), {
+  assert.deepEqual(findMonitoringChanges([{ action: "create", old: {}, new: { files } }]), {
     alerts: nothing,
     dashboards: nothing,
   });

@@ -5,11 +5,11 @@ import type { NamedChanges } from "../report.ts";
 import type { Step } from "./steps.ts";
 
 export function findMonitoringChanges(
-  steps: readonly Pick<Step, "old" | "new" | "becomes">[],
+  steps: readonly Pick<Step, "old" | "new" | "action">[],
 ): Record<"alerts" | "dashboards", NamedChanges> {
-  const changed = steps.filter(({ becomes }) => becomes !== "same");
+  const changed = steps.filter(({ action }) => action !== "same");
   const before = changed.flatMap((step) => findDefinitions(step.old));
-  const after = changed.flatMap((step) => (step.becomes === "delete" ? [] : findDefinitions(step.new)));
+  const after = changed.flatMap((step) => (step.action === "delete" ? [] : findDefinitions(step.new)));
   const compare = (kind: Definition["kind"]) => compareNamed(indexByName(before, kind), indexByName(after, kind));
   return { alerts: compare("alert"), dashboards: compare("dashboard") };
 }

@@ -28,10 +28,10 @@ export function evaluateEvents(
   const nodes = evaluateClusters(clusters);
   const unknown = findUnknownOptions(steps);
   const changing = steps.filter(
-    (step) => step.becomes === "other" || (isCustomResource(step) && step.becomes !== "same"),
+    (step) => step.action === "other" || (isCustomResource(step) && step.action !== "same"),
   );
   const findings: Finding[] = [
-    ...notes.refusals.map((reason): Finding => ({
+    ...notes.rejections.map((reason): Finding => ({
       verdict: "refused",
       reason: `In the cluster's current state: ${reason.replace(/\.$/, "")}.`,
     })),
@@ -74,7 +74,7 @@ export function collectNotes(events: readonly EngineEvent[]) {
     unchecked: infos.flatMap(({ text }) =>
       text.endsWith(pullNoteSuffix) ? [`Whether the image exists: ${text}`] : [],
     ),
-    refusals: withoutPrefix(infos, rejectionNotePrefix),
+    rejections: withoutPrefix(infos, rejectionNotePrefix),
     deletions: withoutPrefix(own, dataDeletionPrefix),
     warnings: [
       ...new Set([
@@ -114,7 +114,7 @@ function findLostProtection(steps: readonly Step[]): Finding[] {
 /** Finds options of existing clusters whose values are known only during the update. */
 function findUnknownOptions(steps: readonly Step[]): OptionChange[] {
   const clusters = steps.filter(
-    (step) => isKitResource(step) && !isCustomResource(step) && !["create", "delete"].includes(step.becomes),
+    (step) => isKitResource(step) && !isCustomResource(step) && !["create", "delete"].includes(step.action),
   );
   return clusters.flatMap((step) =>
     unknownPaths(step.new).map((path) => {
@@ -145,9 +145,9 @@ function describeUnknown(options: readonly OptionChange[]): string {
 
 function listUnchecked(steps: readonly Step[]): string[] {
   const starts = steps.some(
-    ({ type, becomes }) =>
-      (type.startsWith("quorumkit:host:Node") && becomes === "create") ||
-      (type === containerType && ["create", "replace"].includes(becomes)),
+    ({ type, action }) =>
+      (type.startsWith("quorumkit:host:Node") && action === "create") ||
+      (type === containerType && ["create", "replace"].includes(action)),
   );
   return [
     "Whether the nodes are running as recorded in the state, and have a quorum",

@@ -22,7 +22,7 @@ export interface EngineRun {
   code: number;
   events: readonly EngineEvent[];
   /** Pulumi's stderr. Untrusted text. */
-  complaint: string;
+  stderr: string;
 }
 
 /** Variables that would set Pulumi flags, such as `PULUMI_OPTION_SHOW_SECRETS`. */
@@ -35,13 +35,17 @@ export function quietEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 }
 
 /**
- * Runs `pulumi preview` and reads its events, because its printed output is not meant for programs. `look` allows probing
+ * Runs `pulumi preview` and reads its events, because its printed output is not meant for programs. `probeNodes` allows probing
  * nodes. `refresh` compares everything with the actual resources, without changing the state.
  */
 export async function previewStack(
   { cli, env, project }: Pulumi,
   stack: string,
-  { look, refresh = false, policyArgs = [] }: { look: boolean; refresh?: boolean; policyArgs?: readonly string[] },
+  {
+    probeNodes,
+    refresh = false,
+    policyArgs = [],
+  }: { probeNodes: boolean; refresh?: boolean; policyArgs?: readonly string[] },
 ): Promise<EngineRun> {
   // The event log contains secrets.
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-preview-"));
@@ -51,11 +55,11 @@ export async function previewStack(
     const { code, stderr } = await capture(cli, [...command, `--refresh=${refresh}`, ...policyArgs], {
       cwd: project,
       // Pulumi accepts `--event-log` only with PULUMI_DEBUG_COMMANDS.
-      env: { ...env, PULUMI_DEBUG_COMMANDS: "true", ...(look ? {} : { [stateOnlyVariable]: "true" }) },
+      env: { ...env, PULUMI_DEBUG_COMMANDS: "true", ...(probeNodes ? {} : { [stateOnlyVariable]: "true" }) },
     });
     const { events, intact } = readEvents(existsSync(log) ? readFileSync(log, "utf8") : "");
     const complete = code === 0 && intact && events.some(({ summaryEvent }) => summaryEvent !== undefined);
-    return { complete, code, events, complaint: stderr.trim() };
+    return { complete, code, events, stderr: stderr.trim() };
   } finally {
     await rm(folder, { recursive: true });
   }

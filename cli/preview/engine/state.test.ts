@@ -9,7 +9,7 @@ import { secret, buildUrn } from "./testing/events.ts";
 /** A fake Pulumi that prints a state and the decrypted config. */
 function fakePulumi(folder: string, deployment: object, config: object) {
   const responses = { stack: { version: 3, deployment }, config };
-  for (const [name, answer] of Object.entries(responses)) writeFileSync(join(folder, name), JSON.stringify(answer));
+  for (const [name, response] of Object.entries(responses)) writeFileSync(join(folder, name), JSON.stringify(response));
   const cli = join(folder, "pulumi");
   writeFileSync(cli, `#!/bin/sh\nexec cat "${folder}/$1"\n`);
   chmodSync(cli, 0o755);
@@ -42,7 +42,7 @@ test("names and labels in a secret object are not secrets if the state also has 
 test("treats nodes without local files as remote", async (t) => {
   const folder = folderFor(t);
   const isRemote = async (file: string) =>
-    (await readState(fakePulumi(folder, { resources: processes(file) }, {}), "prod", "")).elsewhere;
+    (await readState(fakePulumi(folder, { resources: processes(file) }, {}), "prod", "")).isRemote;
   assert.equal(await isRemote(join(folder, "node.yaml")), false);
   assert.equal(await isRemote("/nowhere/at/all/node.yaml"), true);
 });

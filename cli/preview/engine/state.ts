@@ -12,7 +12,7 @@ import { queryPulumi, type Pulumi } from "./pulumi.ts";
 
 export interface RecordedState {
   /** Whether it has processes on a different host, which cannot be probed from here. */
-  elsewhere: boolean;
+  isRemote: boolean;
   /** With their secrets decrypted, so no value may go into a report. Undefined if the state could not be read. */
   resources: readonly StateResource[] | undefined;
   /** Operations that an interrupted update left pending. */
@@ -34,7 +34,7 @@ export async function readState(pulumi: Pulumi, stack: string, file: string, pro
     isMap(value) ? (value["objectValue"] ?? value["value"]) : value,
   ]);
   return {
-    elsewhere: runsElsewhere(deployment),
+    isRemote: runsElsewhere(deployment),
     resources: isMap(exported) ? ((deployment["resources"] ?? []) as StateResource[]) : undefined,
     problems: describePendingOperations(deployment),
     secrets: [...new Set([...findSecrets(deployment), ...findDecryptedValues(given, Object.fromEntries(values))])],

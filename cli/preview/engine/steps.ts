@@ -17,7 +17,7 @@ export interface Step {
   type: string;
   /** The logical name. */
   name: string;
-  becomes: StepAction;
+  action: StepAction;
   /** False for a component. */
   custom: boolean;
   /** The recorded and the new inputs, without secret values. */
@@ -71,10 +71,10 @@ export function toSteps(events: readonly EngineEvent[], state: readonly StateRes
   const findPosition = (op: string, { old }: Metadata) =>
     all.findIndex((other) => other.op === op && other.old?.urn === old?.urn && other.old?.id === old?.id);
   return all.flatMap((metadata, position) => {
-    const becomes = getAction(metadata);
-    if (becomes === null || (metadata.op === "delete-replaced" && findPosition("replace", metadata) >= 0)) return [];
-    const step = toStep(metadata, becomes, state);
-    const deletion = becomes === "replace" ? findPosition("delete-replaced", metadata) : -1;
+    const action = getAction(metadata);
+    if (action === null || (metadata.op === "delete-replaced" && findPosition("replace", metadata) >= 0)) return [];
+    const step = toStep(metadata, action, state);
+    const deletion = action === "replace" ? findPosition("delete-replaced", metadata) : -1;
     const absent = deletion >= 0 && deletion < position && { absent: { from: deletion, to: position } };
     return [{ ...step, parent: renamed.get(step.parent) ?? step.parent, ...absent }];
   });
@@ -91,7 +91,7 @@ function isExternal(resource: object): boolean {
   return "external" in resource && resource.external === true;
 }
 
-function toStep(metadata: Metadata, becomes: StepAction, state: readonly StateResource[]): Step {
+function toStep(metadata: Metadata, action: StepAction, state: readonly StateResource[]): Step {
   const { op, urn, detailedDiff, diffs } = metadata;
   const [old, now] = [metadata.old ?? undefined, metadata.new ?? undefined];
   const detailed = Object.entries(detailedDiff ?? {}).map(([path, { inputDiff }]) => ({ path, input: inputDiff }));
@@ -101,7 +101,7 @@ function toStep(metadata: Metadata, becomes: StepAction, state: readonly StateRe
     urn,
     parent: (now ?? old)?.parent ?? "",
     ...parseUrn(urn),
-    becomes,
+    action,
     custom: (now ?? old)?.custom === true || old?.custom === true,
     old: old?.inputs ?? {},
     new: now?.inputs ?? {},
@@ -123,8 +123,8 @@ export function isCustomResource({ type, custom }: Pick<Step, "type" | "custom">
 }
 
 /** Whether the step deletes the resource that exists now, or removes it from the state. */
-export function isRemoval({ becomes }: Pick<Step, "becomes">): boolean {
-  return becomes === "delete" || becomes === "replace";
+export function isRemoval({ action }: Pick<Step, "action">): boolean {
+  return action === "delete" || action === "replace";
 }
 
 /** `docker:Container shop-grafana`. */
@@ -134,11 +134,11 @@ export function describeStep({ type, name }: Pick<Step, "type" | "name">): strin
 
 export function countResources(steps: readonly Step[]): ResourceCount[] {
   const counts = new Map<string, ResourceCount>();
-  for (const { type, becomes } of steps.filter(isCustomResource)) {
-    if (becomes === "same" || becomes === "other") continue;
+  for (const { type, action } of steps.filter(isCustomResource)) {
+    if (action === "same" || action === "other") continue;
     const kind = typeToKind(type);
     const count = counts.get(kind) ?? { kind, create: 0, update: 0, replace: 0, delete: 0 };
-    count[becomes === "import" ? "create" : becomes]++;
+    count[action === "import" ? "create" : action]++;
     counts.set(kind, count);
   }
   return [...counts.values()].sort((one, other) => one.kind.localeCompare(other.kind));

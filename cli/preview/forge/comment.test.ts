@@ -165,8 +165,8 @@ for (const name of names) {
     assert.equal(fork.trusted, false);
     assert.deepEqual([await fork.begin(), await fork.finish(verdict)], Array(2).fill({ written: false, reason }));
     const env = { ...jobEnv(name, folderFor(t), { fork: true }), GITHUB_TOKEN: "", QUORUMKIT_GITLAB_TOKEN: "" };
-    const surroundings = { env, now: () => 0, wait: () => Promise.resolve() };
-    assert.equal(openForge(name, "shop", surroundings).trusted, false);
+    const context = { env, now: () => 0, wait: () => Promise.resolve() };
+    assert.equal(openForge(name, "shop", context).trusted, false);
     assert.deepEqual(forge.writes, []);
   });
 

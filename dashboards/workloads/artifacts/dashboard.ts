@@ -60,7 +60,7 @@ function overviewRow({ metrics: { artifacts }, select: { nodes } }: DashboardCon
             legend: "replicas",
           },
         ],
-        meanings: yesOrNo({ text: "degraded", color: "orange" }, { text: "healthy", color: "green" }),
+        mappings: yesOrNo({ text: "degraded", color: "orange" }, { text: "healthy", color: "green" }),
         alerts: ["ArtifactReplicasDegraded"],
       }),
       stat("Missing blocks", {
@@ -75,33 +75,33 @@ function overviewRow({ metrics: { artifacts }, select: { nodes } }: DashboardCon
   };
 }
 
-function trafficRow({ metrics: { artifacts }, select: { chosen } }: DashboardContext): Row {
+function trafficRow({ metrics: { artifacts }, select: { selected } }: DashboardContext): Row {
   return {
     title: "Traffic",
     panels: [
       timeSeries("Throughput", {
         description: "Content that clients upload and download.",
         unit: units.bytesPerSecond,
-        queries: [sumBy(rate(chosen(artifacts.transferred)), "direction")],
+        queries: [sumBy(rate(selected(artifacts.transferred)), "direction")],
       }),
       timeSeries("Pushes", {
         description: "Manifests and versions pushed per second, and rejected uploads by reason.",
         unit: units.perSecond,
         queries: [
-          { expression: sum(rate(chosen(artifacts.pushes))), legend: "pushed" },
-          { expression: sum(rate(chosen(artifacts.rejected)), "reason"), legend: "rejected: {{reason}}" },
+          { expression: sum(rate(selected(artifacts.pushes))), legend: "pushed" },
+          { expression: sum(rate(selected(artifacts.rejected)), "reason"), legend: "rejected: {{reason}}" },
         ],
       }),
       timeSeries("Block reads", {
         description: "Verified blocks per second, by source. Reads from a peer or the bucket use the network.",
         unit: units.perSecond,
-        queries: [sumBy(rate(chosen(artifacts.blockReads)), "source")],
+        queries: [sumBy(rate(selected(artifacts.blockReads)), "source")],
       }),
     ],
   };
 }
 
-function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts }: DashboardContext): Row {
+function capacityRow({ metrics: { artifacts }, select: { nodes, selected }, alerts }: DashboardContext): Row {
   return {
     title: "Capacity",
     panels: [
@@ -111,7 +111,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         unit: units.share,
         minimum: 0,
         maximum: 1,
-        queries: [maxBy(`1 - ${chosen(artifacts.diskFree)} / ${chosen(artifacts.diskSize)}`, "instance")],
+        queries: [maxBy(`1 - ${selected(artifacts.diskFree)} / ${selected(artifacts.diskSize)}`, "instance")],
         thresholds: badFrom(alerts.thresholds.diskUsage),
         mayBeEmpty: bucketIsUsed,
         alerts: ["ArtifactDiskSpace"],
@@ -129,7 +129,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         width: 6,
         description: "Storage that each node releases per second.",
         unit: units.bytesPerSecond,
-        queries: [maxBy(rate(chosen(artifacts.collectedBytes)), "instance")],
+        queries: [maxBy(rate(selected(artifacts.collectedBytes)), "instance")],
       }),
       timeSeries("Cache usage", {
         width: 6,
@@ -137,14 +137,14 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, chosen }, alerts
         unit: units.share,
         minimum: 0,
         maximum: 1,
-        queries: [maxBy(`${chosen(artifacts.cacheBytes)} / (${chosen(artifacts.cacheLimit)} > 0)`, "instance")],
+        queries: [maxBy(`${selected(artifacts.cacheBytes)} / (${selected(artifacts.cacheLimit)} > 0)`, "instance")],
         mayBeEmpty: "no node has a cache",
       }),
     ],
   };
 }
 
-function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: DashboardContext): Row {
+function integrityRow({ metrics: { artifacts }, select: { nodes, selected } }: DashboardContext): Row {
   return {
     title: "Integrity",
     panels: [
@@ -164,8 +164,8 @@ function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: Das
         description: "Blocks per second that fail verification or are repaired. A member also repairs what it missed.",
         unit: units.perSecond,
         queries: [
-          { expression: sum(rate(chosen(artifacts.corrupted))), legend: "corrupted" },
-          { expression: sum(rate(chosen(artifacts.repaired))), legend: "repaired" },
+          { expression: sum(rate(selected(artifacts.corrupted))), legend: "corrupted" },
+          { expression: sum(rate(selected(artifacts.repaired))), legend: "repaired" },
         ],
         alerts: ["ArtifactBlocksCorrupted"],
       }),
@@ -173,7 +173,7 @@ function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: Das
         width: 6,
         description: "Blocks per second that could not be read from any source, or stored with enough copies.",
         unit: units.perSecond,
-        queries: [sumBy(rate(chosen(artifacts.storageErrors)), "operation")],
+        queries: [sumBy(rate(selected(artifacts.storageErrors)), "operation")],
         alerts: ["ArtifactStorageErrors"],
       }),
       timeSeries("Overdue maintenance", {
@@ -181,7 +181,7 @@ function integrityRow({ metrics: { artifacts }, select: { nodes, chosen } }: Das
         description: "How late garbage collection and the most delayed scrub are.",
         unit: units.seconds,
         queries: [
-          { expression: maximum(chosen(artifacts.scrubOverdue)), legend: "scrub" },
+          { expression: maximum(selected(artifacts.scrubOverdue)), legend: "scrub" },
           { expression: maximum(nodes(artifacts.collectionOverdue)), legend: "garbage collection" },
         ],
         alerts: ["ArtifactScrubOverdue", "ArtifactGarbageCollectionOverdue"],

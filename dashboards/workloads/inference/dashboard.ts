@@ -149,7 +149,7 @@ function requestRow({ metrics: { inference }, select: { nodes } }: DashboardCont
 
 function latencyRow({
   metrics: { inference },
-  select: { nodes, chosen },
+  select: { nodes, selected },
   alerts: { thresholds },
 }: DashboardContext): Row {
   return {
@@ -181,14 +181,14 @@ function latencyRow({
       timeSeries("Queued requests", {
         description: "Requests that are waiting for a model server, by the node that received them.",
         unit: units.count,
-        queries: [maxBy(chosen(inference.queued), "instance")],
+        queries: [maxBy(selected(inference.queued), "instance")],
         alerts: ["InferenceQueueFilling", "InferenceRequestsRefused"],
       }),
       timeSeries("Gateway overhead (p99)", {
         description:
           "Latency that a node adds before it forwards a request, excluding queue time. It is usually below 5 ms.",
         unit: units.seconds,
-        queries: [quantileBy(0.99, inference.overheadSeconds, chosen, "instance")],
+        queries: [quantileBy(0.99, inference.overheadSeconds, selected, "instance")],
         thresholds: badFrom(maxOverheadSeconds),
         alerts: ["InferenceOverheadHigh"],
       }),

@@ -4,7 +4,7 @@ import { bars, states, table, timeSeries } from "../../kit/panel-kinds.ts";
 import { counterBreakdown, maxBy, maximum, orZero, rate, sum, sumBy } from "../../kit/query.ts";
 import { badFrom, yesOrNo } from "../../kit/thresholds.ts";
 
-export function serversRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
+export function serversRow({ metrics: { inference }, select: { nodes, selected } }: DashboardContext): Row {
   const healthy = maximum(nodes(inference.backendHealthy), "backend");
   const drained = orZero(`${maximum(nodes(inference.backendDraining), "backend")} * ${healthy}`, healthy);
   return {
@@ -19,7 +19,7 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
             legend: "{{backend}}",
           },
         ],
-        meanings: {
+        mappings: {
           "0": { text: "down", color: "red" },
           "1": { text: "healthy", color: "green" },
           "2": { text: "drained", color: "blue" },
@@ -28,8 +28,8 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
       }),
       states("Circuit breakers", {
         description: "The worst circuit breaker state for each model server among the selected nodes.",
-        queries: [maxBy(chosen(inference.breakerOpen), "backend")],
-        meanings: {
+        queries: [maxBy(selected(inference.breakerOpen), "backend")],
+        mappings: {
           ...yesOrNo({ text: "closed", color: "green" }, { text: "open", color: "red" }),
           "0.5": { text: "half-open", color: "orange" },
         },
@@ -51,7 +51,7 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
         description: "Whether each model server has used a GPU or has the option gpu. Other servers are not shown.",
         mayBeEmpty: "no model server has used a GPU",
         queries: [maxBy(nodes(inference.backendGpuExpected), "backend")],
-        meanings: yesOrNo({ text: "no", color: "blue" }, { text: "yes", color: "green" }),
+        mappings: yesOrNo({ text: "no", color: "blue" }, { text: "yes", color: "green" }),
       }),
       timeSeries("Models on the CPU", {
         description:
@@ -64,14 +64,14 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
       timeSeries("Model server restarts", {
         description: "Restarts per second of the model server that each node manages.",
         unit: units.perSecond,
-        queries: [sumBy(rate(chosen(inference.modelServerRestarts)), "instance")],
+        queries: [sumBy(rate(selected(inference.modelServerRestarts)), "instance")],
         alerts: ["ModelServerRestarting"],
       }),
     ],
   };
 }
 
-export function replicasRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
+export function replicasRow({ metrics: { inference }, select: { nodes, selected } }: DashboardContext): Row {
   const copies = maximum(nodes(inference.modelCopies), "model");
   const wanted = maximum(nodes(inference.modelCopiesWanted), "model");
   const ratesBy = counterBreakdown(nodes, sum(nodes(inference.queueLimit)));
@@ -116,7 +116,7 @@ export function replicasRow({ metrics: { inference }, select: { nodes, chosen } 
       timeSeries("Transfer throughput", {
         description: "Bytes per second of models that each node fetched from other nodes.",
         unit: units.bytesPerSecond,
-        queries: [sumBy(rate(chosen(inference.transferBytes)), "instance")],
+        queries: [sumBy(rate(selected(inference.transferBytes)), "instance")],
       }),
     ],
   };

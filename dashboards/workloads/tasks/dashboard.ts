@@ -60,14 +60,14 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): 
       stat("Maintenance", {
         description: "In maintenance mode, new tasks and claims are rejected, and running tasks can finish.",
         queries: [{ expression: maximum(nodes(tasks.maintenance)), legend: "maintenance" }],
-        meanings: yesOrNo({ text: "off", color: "green" }, { text: "on", color: "orange" }),
+        mappings: yesOrNo({ text: "off", color: "green" }, { text: "on", color: "orange" }),
         alerts: ["MaintenanceForgotten"],
       }),
     ],
   };
 }
 
-function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardContext): Row {
+function flowRow({ metrics: { tasks }, select: { nodes, selected } }: DashboardContext): Row {
   return {
     title: "Throughput",
     panels: [
@@ -89,7 +89,7 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardCon
       timeSeries("Claims by node", {
         description: "Claims per second that each node granted.",
         unit: units.perSecond,
-        queries: [sumBy(rate(chosen(tasks.claimed)), "instance")],
+        queries: [sumBy(rate(selected(tasks.claimed)), "instance")],
       }),
     ],
   };
@@ -120,7 +120,7 @@ function latencyRow({ metrics: { tasks }, select: { nodes }, alerts: { threshold
   };
 }
 
-function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardContext): Row {
+function failureRow({ metrics: { tasks }, select: { nodes, selected } }: DashboardContext): Row {
   const ratesBy = counterBreakdown(nodes, sum(rate(nodes(tasks.submitted))));
   return {
     title: "Failures",
@@ -163,7 +163,7 @@ function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: Dashboard
       timeSeries("Idle workers by node", {
         description: "Claim requests that are waiting for a task.",
         unit: units.count,
-        queries: [maxBy(chosen(tasks.claimsWaiting), "instance")],
+        queries: [maxBy(selected(tasks.claimsWaiting), "instance")],
       }),
     ],
   };

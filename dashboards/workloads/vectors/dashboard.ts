@@ -52,19 +52,19 @@ function overviewRow({ metrics: { vectors }, select: { nodes } }: DashboardConte
       stat("Writes", {
         description: "Whether a node rejects new documents because of a capacity limit.",
         queries: [{ expression: maximum(nodes(vectors.blocked)), legend: "writes" }],
-        meanings: yesOrNo({ text: "accepted", color: "green" }, { text: "blocked", color: "red" }),
+        mappings: yesOrNo({ text: "accepted", color: "green" }, { text: "blocked", color: "red" }),
         alerts: ["VectorCapacity"],
       }),
       stat("Index", {
         description: "Whether the search index of every node follows the store.",
         queries: [{ expression: `min(${nodes(vectors.indexUp)})`, legend: "index" }],
-        meanings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
+        mappings: yesOrNo({ text: "down", color: "red" }, { text: "up", color: "green" }),
         alerts: ["VectorIndexDown"],
       }),
       stat("Replicas", {
         description: "Whether a replica in Weaviate is down, is being copied, rejects documents, or awaits a repair.",
         queries: [{ expression: maximum(nodes(vectors.replicasDegraded)), legend: "replicas" }],
-        meanings: yesOrNo({ text: "healthy", color: "green" }, { text: "degraded", color: "orange" }),
+        mappings: yesOrNo({ text: "healthy", color: "green" }, { text: "degraded", color: "orange" }),
         alerts: ["VectorReplicasDegraded"],
       }),
     ],
@@ -109,7 +109,7 @@ function searchRow({ metrics: { vectors }, select: { nodes }, alerts: { threshol
   };
 }
 
-function storageRow({ metrics: { vectors }, select: { nodes, chosen } }: DashboardContext): Row {
+function storageRow({ metrics: { vectors }, select: { nodes, selected } }: DashboardContext): Row {
   return {
     title: "Ingestion",
     panels: [
@@ -129,33 +129,33 @@ function storageRow({ metrics: { vectors }, select: { nodes, chosen } }: Dashboa
       timeSeries("Index backlog", {
         description: "Vectors that are not in a node's graph yet. Searches scan them, which is slower.",
         unit: units.count,
-        queries: [maxBy(chosen(vectors.indexBacklog), "instance")],
+        queries: [maxBy(selected(vectors.indexBacklog), "instance")],
       }),
     ],
   };
 }
 
-function resourceRow({ metrics: { vectors }, select: { chosen } }: DashboardContext): Row {
+function resourceRow({ metrics: { vectors }, select: { selected } }: DashboardContext): Row {
   return {
     title: "Storage",
     panels: [
       timeSeries("Disk usage", {
         description: "The size of the store and the search index on each node.",
         unit: units.bytes,
-        queries: [maxBy(chosen(vectors.diskUsage), "instance")],
+        queries: [maxBy(selected(vectors.diskUsage), "instance")],
       }),
       timeSeries("Disk I/O", {
         description: "Bytes per second that the node processes read from and write to disk, without etcd and Weaviate.",
         unit: units.bytesPerSecond,
         queries: [
-          { expression: `512 * ${sum(rate(chosen(vectors.diskReads)))}`, legend: "read" },
-          { expression: `512 * ${sum(rate(chosen(vectors.diskWrites)))}`, legend: "written" },
+          { expression: `512 * ${sum(rate(selected(vectors.diskReads)))}`, legend: "read" },
+          { expression: `512 * ${sum(rate(selected(vectors.diskWrites)))}`, legend: "written" },
         ],
       }),
       timeSeries("Graph rebuilds", {
         description: "Graphs that each node has rebuilt since it started.",
         unit: units.count,
-        queries: [maxBy(chosen(vectors.indexRebuilds), "instance")],
+        queries: [maxBy(selected(vectors.indexRebuilds), "instance")],
       }),
     ],
   };

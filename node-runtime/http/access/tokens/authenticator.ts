@@ -17,7 +17,7 @@ type TokenResult = Principal | TokenRefusedError;
 /** An LRU cache of recent results. Keys are digests; the tokens are not stored. */
 export class TokenCache {
   readonly #limit: number;
-  readonly #entries = new Map<string, { finding: TokenResult; until: number }>();
+  readonly #entries = new Map<string, { result: TokenResult; until: number }>();
 
   constructor(limit = 4_096) {
     this.#limit = limit;
@@ -33,17 +33,17 @@ export class TokenCache {
     this.#entries.delete(digest);
     if (entry.until <= now) return undefined;
     this.#entries.set(digest, entry);
-    return entry.finding;
+    return entry.result;
   }
 
   /** @param until milliseconds since the epoch */
-  set(digest: string, finding: TokenResult, until: number): void {
+  set(digest: string, result: TokenResult, until: number): void {
     this.#entries.delete(digest);
     if (this.#entries.size >= this.#limit) {
       const oldest = this.#entries.keys().next();
       if (oldest.done !== true) this.#entries.delete(oldest.value);
     }
-    this.#entries.set(digest, { finding, until });
+    this.#entries.set(digest, { result, until });
   }
 }
 
@@ -107,7 +107,7 @@ export class TokenAuthenticator {
     }
     // The unavailable provider might have accepted the token.
     if (unavailable !== undefined) throw unavailable;
-    const cacheMs = Math.min(...rejections.map(({ keptForMilliseconds }) => keptForMilliseconds));
+    const cacheMs = Math.min(...rejections.map(({ cacheTtlMs }) => cacheTtlMs));
     const reasons = [...new Set(rejections.map(({ message }) => message))].join("; ");
     const rejection = new TokenRefusedError(reasons, cacheMs);
     if (cacheMs > 0) this.#cache.set(key, rejection, this.#now() + cacheMs);
@@ -133,7 +133,7 @@ export class TokenAuthenticator {
       bucket: undefined,
       quotas: {},
     };
-    this.#cache.set(key, principal, Math.min(token.expiresAt, now + token.goodForMilliseconds));
+    this.#cache.set(key, principal, Math.min(token.expiresAt, now + token.cacheTtlMs));
     return principal;
   }
 }

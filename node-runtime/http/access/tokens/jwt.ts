@@ -55,7 +55,7 @@ export async function verifyJwt(token: string, rules: JwtRules): Promise<Expirin
 }
 
 export function toVerifiedToken({ sub, jti, exp }: ExpiringPayload, roles: readonly string[]): VerifiedToken {
-  return { subject: pickSubject(sub), id: jti, roles, expiresAt: exp * 1000, goodForMilliseconds: maxTokenCacheMs };
+  return { subject: pickSubject(sub), id: jti, roles, expiresAt: exp * 1000, cacheTtlMs: maxTokenCacheMs };
 }
 
 function describeJwtError(error: unknown, errors: typeof JoseErrors): string {

@@ -29,8 +29,8 @@ async function startAndLogIn(t: TestContext) {
     assert.equal((await call(node.url, "/api/v1/config/reload", { method: "POST", headers })).status, 200);
   };
   const body = { username: "ada", password: "correct horse" };
-  const answer = await call(node.url, "/api/v1/auth/login", { method: "POST", body });
-  const own = String(answer.body["token"]);
+  const response = await call(node.url, "/api/v1/auth/login", { method: "POST", body });
+  const own = String(response.body["token"]);
   const foreign = await new SignJWT({ sub: "ada", roles: ["admin"], jti: "foreign-1" })
     .setProtectedHeader({ alg: "HS256" })
     .setExpirationTime("1h")
@@ -38,11 +38,11 @@ async function startAndLogIn(t: TestContext) {
   /** Returns the statuses of a read and of an admin request. */
   const getStatuses = async (token: string) => {
     const headers = { authorization: `Bearer ${token}` };
-    const answers = [
+    const responses = [
       await call(node.url, "/api/v1/kv", { headers }),
       await call(node.url, "/api/debug/raft_log", { headers }),
     ];
-    return answers.map(({ status }) => status);
+    return responses.map(({ status }) => status);
   };
   return { reload, may: getStatuses, own, foreign, jti: decodeJwt(own).jti };
 }

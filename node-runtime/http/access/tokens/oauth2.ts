@@ -220,7 +220,7 @@ export function createOAuth2Provider(config: OAuth2Config, now: () => number): T
       id: typeof jti === "string" ? jti : undefined,
       roles: parseRoles(claims, rolesClaim),
       expiresAt: typeof exp === "number" ? exp * 1000 : now() + introspectionTtlMs,
-      goodForMilliseconds: introspectionTtlMs,
+      cacheTtlMs: introspectionTtlMs,
     };
   };
 

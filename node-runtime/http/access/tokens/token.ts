@@ -9,7 +9,7 @@ export interface VerifiedToken {
   /** Milliseconds since the epoch. */
   expiresAt: number;
   /** How long the result may be cached. */
-  goodForMilliseconds: number;
+  cacheTtlMs: number;
 }
 
 /** Verifies tokens for one entry of `security.auth.providers`. */
@@ -24,11 +24,11 @@ export interface TokenProvider {
 export class TokenRefusedError extends Error {
   override readonly name = "TokenRefusedError";
   /** How long the rejection may be cached. */
-  readonly keptForMilliseconds: number;
+  readonly cacheTtlMs: number;
 
-  constructor(message: string, keptForMilliseconds = 0) {
+  constructor(message: string, cacheTtlMs = 0) {
     super(message);
-    this.keptForMilliseconds = keptForMilliseconds;
+    this.cacheTtlMs = cacheTtlMs;
   }
 }
 
