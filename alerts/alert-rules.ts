@@ -11,7 +11,7 @@ import {
   type AlertDefinitions,
   parseAlertKey,
   type RuleGroup,
-  type Surroundings,
+  type AlertMetadata,
   writeAlerts,
 } from "./rule.ts";
 import { backupAlerts, drillAlerts } from "./rules/backups.ts";
@@ -118,7 +118,7 @@ export function getAlertDefinitions(input: AlertInput): Record<AlertGroup, Alert
   return Object.fromEntries(groups) as Record<AlertGroup, AlertDefinitions>;
 }
 
-export function getAlertMetadata(input: AlertInput, group: string): Surroundings {
+export function getAlertMetadata(input: AlertInput, group: string): AlertMetadata {
   const { system, cluster, regions, runbooks = runbookBase, dashboards = {} } = input;
   return {
     labels: {

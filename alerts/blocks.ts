@@ -37,7 +37,7 @@ export type BurnKey<Name extends string> =
   | `${Name}/warning/3d`;
 
 /** An SLO and the series that measure its error ratio. */
-export interface Objective<Name extends string> {
+export interface Slo<Name extends string> {
   /** Name of the alerts. */
   name: Name;
   /** Required fraction of good events, for example 0.999. */
@@ -69,7 +69,7 @@ export function burnThreshold(objective: number, factor: number): number {
  * });
  */
 export function burnRateAlerts<const Name extends string>(
-  slo: Objective<Name>,
+  slo: Slo<Name>,
 ): Readonly<Record<BurnKey<Name>, AlertDefinition>> {
   const { name, objective, errorRatio, summary, bad, when = true } = slo;
   const alerts = burnRateWindows.map((burn): [string, AlertDefinition] => {

@@ -7,15 +7,21 @@ export {
   burnThreshold,
   type BurnWindow,
   burnWindows,
-  type Objective,
+  type Slo,
+  /** @deprecated Use `Slo`. */
+  type Slo as Objective,
   watchdog,
 } from "./blocks.ts";
 export {
   type AlertInput,
   alertInputOf,
   type AlertSpec,
-  type BackupPromises,
-  type FaultTolerancePromises,
+  type BackupTargets,
+  /** @deprecated Use `BackupTargets`. */
+  type BackupTargets as BackupPromises,
+  type FaultToleranceTargets,
+  /** @deprecated Use `FaultToleranceTargets`. */
+  type FaultToleranceTargets as FaultTolerancePromises,
 } from "./input.ts";
 export { type Inhibition, inhibitions } from "./inhibitions.ts";
 export { type Matcher, type Matchers, promDuration, select } from "./promql.ts";
@@ -30,7 +36,9 @@ export {
   rulesYaml,
   severities,
   type Severity,
-  type Surroundings,
+  type AlertMetadata,
+  /** @deprecated Use `AlertMetadata`. */
+  type AlertMetadata as Surroundings,
   wireGroups,
   writeAlerts,
 } from "./rule.ts";

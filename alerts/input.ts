@@ -33,9 +33,9 @@ export interface AlertInput {
   /** Custom alert rules, as in `observability.alerts.rules`. */
   customRules?: Alerts["rules"];
   /** If omitted, there are no alerts for late incremental backups. */
-  backups?: BackupPromises;
+  backups?: BackupTargets;
   /** If omitted, there are no alerts for fault tolerance features. */
-  faultTolerance?: FaultTolerancePromises;
+  faultTolerance?: FaultToleranceTargets;
   /**
    * For a multi-region cluster, where each region scrapes its own nodes. `here` becomes the `region` label of alerts,
    * because the cluster has the same name in every region.
@@ -56,7 +56,7 @@ export interface AlertInput {
 }
 
 /** Backup targets from the config, as durations. */
-export interface BackupPromises {
+export interface BackupTargets {
   /** Maximum lag of incremental backups: several of their intervals. Null if they are disabled. */
   changesAge: string | null;
   /** Maximum age of the state that a drill restores. */
@@ -66,7 +66,7 @@ export interface BackupPromises {
 }
 
 /** Fault tolerance expectations from the config. */
-export interface FaultTolerancePromises {
+export interface FaultToleranceTargets {
   /** Features that should be enabled, as values of the `feature` label of `fault_tolerance_enabled`. */
   features: readonly string[];
   /** Minimum confidence for a prediction to count, from 0 to 1. */
@@ -143,10 +143,7 @@ function deploysGpus({ system, target, modelServers }: AlertSpec): boolean {
 /** Allowed lag of incremental backups, in intervals and at least in ms. A single failed attempt should not alert. */
 const backupLateness = { intervals: 5, atLeast: 600_000 } as const;
 
-function getBackupTargets(
-  { delta, drill }: ClusterSpec["backup"],
-  { backupAge }: Alerts["thresholds"],
-): BackupPromises {
+function getBackupTargets({ delta, drill }: ClusterSpec["backup"], { backupAge }: Alerts["thresholds"]): BackupTargets {
   const maxLag = Math.max(backupLateness.intervals * parseDuration(delta.interval), backupLateness.atLeast);
   const changesAge = delta.enabled ? promDuration(maxLag) : null;
   return {
@@ -156,7 +153,7 @@ function getBackupTargets(
   };
 }
 
-function getFaultToleranceTargets(faultTolerance: ClusterSpec["faultTolerance"]): FaultTolerancePromises {
+function getFaultToleranceTargets(faultTolerance: ClusterSpec["faultTolerance"]): FaultToleranceTargets {
   const parts = {
     circuit_breaker: faultTolerance.circuitBreakerEnabled,
     predictive_detection: faultTolerance.predictiveDetection.enabled,

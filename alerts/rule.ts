@@ -94,7 +94,7 @@ export function inhibitIf(
 }
 
 /** Labels and links that are added to every alert. */
-export interface Surroundings {
+export interface AlertMetadata {
   labels?: Readonly<Record<string, string>>;
   /** Base URL of the runbooks; `<AlertName>.md` is appended. */
   runbooks?: string | undefined;
@@ -111,13 +111,13 @@ export interface Surroundings {
  * const rules = writeAlerts(alerts, { labels: { team: "shop" }, runbooks: "https://wiki.example.com/runbooks/" });
  * writeFileSync("checkout.rules.yaml", rulesYaml([{ name: "checkout", rules }]));
  */
-export function writeAlerts(definitions: AlertDefinitions, metadata: Surroundings = {}): AlertRule[] {
+export function writeAlerts(definitions: AlertDefinitions, metadata: AlertMetadata = {}): AlertRule[] {
   return Object.entries<AlertDefinition>(definitions)
     .filter(([, { when = true }]) => when)
     .map(([key, definition]) => toAlertRule(key as AlertKey, definition, metadata));
 }
 
-function toAlertRule(key: AlertKey, definition: AlertDefinition, metadata: Surroundings): AlertRule {
+function toAlertRule(key: AlertKey, definition: AlertDefinition, metadata: AlertMetadata): AlertRule {
   const { name, severity } = parseAlertKey(key);
   const { expression, labels, summary, description } = definition;
   const { runbooks, dashboard } = metadata;

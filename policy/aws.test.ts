@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { tags } from "../components/aws/tags.ts";
 import { awsPolicies } from "./aws.ts";
-import { judge } from "./policy.ts";
+import { evaluatePolicy } from "./policy.ts";
 import type { Values } from "./resource.ts";
 
 function getViolatedPolicies(type: string, props: Values, protect: boolean): string[] {
   const resource = { type, name: "a", urn: "urn:a", props, protect };
-  return awsPolicies.filter((policy) => judge(policy, [resource]).length > 0).map(({ name }) => name);
+  return awsPolicies.filter((policy) => evaluatePolicy(policy, [resource]).length > 0).map(({ name }) => name);
 }
 
 test("requires both protections on a cluster", () => {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { memberPolicies } from "./kubernetes/quorum.ts";
 import { deniedByDefault, restrictedPods } from "./kubernetes/security.ts";
-import { judge } from "./policy.ts";
+import { evaluatePolicy } from "./policy.ts";
 import { unknownValue } from "./resource.ts";
 import { registerCluster } from "./testing/resources.ts";
 import { collectWarnings } from "./testing/warnings.ts";
@@ -60,7 +60,9 @@ test("containers that publish an unauthenticated API beyond localhost are report
 test("an unknown value anywhere in a spec neither crashes a policy nor causes a finding", async () => {
   const resources = (await registerCluster())();
   const check = (path: string) => {
-    const findings = [...memberPolicies, restrictedPods, deniedByDefault].flatMap((policy) => judge(policy, resources));
+    const findings = [...memberPolicies, restrictedPods, deniedByDefault].flatMap((policy) =>
+      evaluatePolicy(policy, resources),
+    );
     assert.deepEqual(findings, [], path);
   };
   const hide = (parent: Record<string, unknown>, key: string, path: string) => {

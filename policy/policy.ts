@@ -31,7 +31,7 @@ export interface Policy {
 }
 
 /** Returns all findings of a policy for the resources. */
-export function judge(policy: Policy, resources: readonly Resource[], options: PolicyOptions = {}): Finding[] {
+export function evaluatePolicy(policy: Policy, resources: readonly Resource[], options: PolicyOptions = {}): Finding[] {
   return [
     ...resources.flatMap((resource) => policy.each?.(resource, options) ?? []),
     ...(policy.all?.(resources, options) ?? []),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { threeRegions } from "../schema/rules/region-examples.ts";
-import { judge } from "./policy.ts";
+import { evaluatePolicy } from "./policy.ts";
 import { unknownValue } from "./resource.ts";
 import { zonePolicies } from "./zones.ts";
 
@@ -9,7 +9,9 @@ import { zonePolicies } from "./zones.ts";
 function getFindings(args: Record<string, unknown>, type = "quorumkit:kubernetes:KubernetesCluster"): string[] {
   const props = { name: "orders", system: "coordinator", preset: "production", discovered: {}, ...args };
   return zonePolicies.flatMap((policy) =>
-    judge(policy, [{ type, name: "orders", urn: "urn", props }]).map(({ message }) => `${policy.severity}: ${message}`),
+    evaluatePolicy(policy, [{ type, name: "orders", urn: "urn", props }]).map(
+      ({ message }) => `${policy.severity}: ${message}`,
+    ),
   );
 }
 

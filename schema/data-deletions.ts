@@ -1,5 +1,5 @@
 /** Finds the changes to a node config that make the cluster delete stored data. Pure. */
-import { chosenValues } from "./implicit-values.ts";
+import { implicitDefaults } from "./implicit-values.ts";
 import { parseDuration } from "./kit/duration.ts";
 import { wirePath } from "./kit/naming.ts";
 import { valueAt } from "./kit/problems.ts";
@@ -25,6 +25,6 @@ export function listDataDeletions(before: NodeConfig, after: NodeConfig): string
 }
 
 function getLimit(config: NodeConfig, path: readonly string[]): number {
-  const value = valueAt(config, path) ?? chosenValues[path.join(".")]?.(config) ?? Infinity;
+  const value = valueAt(config, path) ?? implicitDefaults[path.join(".")]?.(config) ?? Infinity;
   return typeof value === "string" ? parseDuration(value) : Number(value);
 }

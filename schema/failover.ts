@@ -1,7 +1,7 @@
 /** Estimates the downtime after the loss of a region from the spec. Drills measure the actual value. */
 import type { ClusterSpec } from "./cluster-spec.ts";
 import { parseDuration } from "./kit/duration.ts";
-import { takeOverMilliseconds, timingOf } from "./regions.ts";
+import { failoverDelayMilliseconds, timingOf } from "./regions.ts";
 
 /** In milliseconds. */
 export interface FailoverTimes {
@@ -25,7 +25,7 @@ export function failoverTimesOf(spec: Pick<ClusterSpec, "regions" | "consensus">
   // etcd waits for up to twice its election timeout.
   const takeOver = stretched
     ? 2 * timingOf(spec).election
-    : takeOverMilliseconds(parseDuration(disasterRecovery.lease)) + promotionMilliseconds;
+    : failoverDelayMilliseconds(parseDuration(disasterRecovery.lease)) + promotionMilliseconds;
   const detection = dns === undefined ? 0 : parseDuration(dns.checkInterval) * dns.failureThreshold;
   const ttl = dns === undefined ? 0 : parseDuration(dns.ttl);
   return { takeOver, detection, ttl, total: takeOver + detection + ttl };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chosenValues } from "./implicit-values.ts";
+import { implicitDefaults } from "./implicit-values.ts";
 import { listChanges } from "./kit/changes.ts";
 import { layer } from "./kit/maps.ts";
 import { toWire } from "./kit/naming.ts";
@@ -57,7 +57,7 @@ test("three-to-one: setting every default explicitly is not a change", () => {
 });
 
 test("three-to-one: setting or removing an implicit value is not a change, but any other value is", () => {
-  assert.deepEqual(Object.keys(values), Object.keys(chosenValues));
+  assert.deepEqual(Object.keys(values), Object.keys(implicitDefaults));
   for (const [option, [implicit, other]] of Object.entries(values)) {
     assert.deepEqual(listChanges(nodeConfigSchema, before, withValue(option, implicit)), [], option);
     assert.deepEqual(listChanges(nodeConfigSchema, withValue(option, implicit), before), [], option);

@@ -40,7 +40,7 @@ function fromDataDir({ storage }: NodeConfig, suffix: string): string {
 }
 
 /** Functions that compute the implicit values, by camelCase option path. Each is called only if the option is unset. */
-export const chosenValues: Readonly<Record<string, (config: NodeConfig) => unknown>> = {
+export const implicitDefaults: Readonly<Record<string, (config: NodeConfig) => unknown>> = {
   "node.name": ({ node }) => node.id,
   "node.address": ({ api }) => api.host,
   "api.tlsPort": ({ api }) => tlsPortOf(api),

@@ -10,7 +10,14 @@ export {
   scalesGateways,
   withPresets,
 } from "./cluster-spec.ts";
-export { chosenValues, engineOfNode, p2pRuns, quotaOf, usesP2p } from "./implicit-values.ts";
+export {
+  implicitDefaults,
+  implicitDefaults as chosenValues,
+  engineOfNode,
+  p2pRuns,
+  quotaOf,
+  usesP2p,
+} from "./implicit-values.ts";
 export {
   configChecksum,
   type NodeConfig,
@@ -21,13 +28,20 @@ export {
 } from "./node-config.ts";
 export { importConfig, type ImportOptions } from "./import/import-config.ts";
 export { type ImportLine, type ImportReport, reportImport } from "./import/report.ts";
-export type { Imported, ImportFormat, ImportNote, ImportProblem } from "./import/types.ts";
+export type {
+  ImportResult,
+  /** @deprecated Use `ImportResult`. */
+  ImportResult as Imported,
+  ImportFormat,
+  ImportNote,
+  ImportProblem,
+} from "./import/types.ts";
 export { failoverTimesOf, inSeconds } from "./failover.ts";
 export { hostAndPortPattern, hostPattern } from "./kit/address.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
 export { type Change, listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "./kit/changes.ts";
 export { formatDuration, parseDuration } from "./kit/duration.ts";
-export { describeJsonFault } from "./kit/json-syntax-error.ts";
+export { describeJsonSyntaxError, describeJsonSyntaxError as describeJsonFault } from "./kit/json-syntax-error.ts";
 export { type LocatedDocument, readLocated } from "./kit/locate.ts";
 export { decodeText, dialectOf, type Location, type SyntaxProblem } from "./kit/read-yaml.ts";
 export { valueAt } from "./kit/problems.ts";
@@ -45,15 +59,22 @@ export { defaultMinimumBackups } from "./concerns/backup.ts";
 export { backupConflict, restoreFailure } from "./concerns/restore.ts";
 export { defaultEnginePorts, engineOf } from "./concerns/consensus.ts";
 export { isLoopback } from "./concerns/loopback.ts";
-export { commonHostOf, leastStopSeconds, stopPhasesSeconds } from "./concerns/kubernetes.ts";
+export {
+  commonHostOf,
+  minStopDelaySeconds,
+  minStopDelaySeconds as leastStopSeconds,
+  stopPhasesSeconds,
+} from "./concerns/kubernetes.ts";
 export { listenPort } from "./concerns/p2p.ts";
 export {
-  firstPrimaryOf,
+  getInitialPrimary,
+  getInitialPrimary as firstPrimaryOf,
   type Region,
   regionChecks,
   regionsWithData,
   roundTripBetween,
-  takeOverMilliseconds,
+  failoverDelayMilliseconds,
+  failoverDelayMilliseconds as takeOverMilliseconds,
   type Timing,
   timingOf,
   votersOf,
@@ -76,7 +97,14 @@ export {
   schemaAt,
   typeOf,
 } from "./kit/walk.ts";
-export { clientTlsOf, type Reach, reachOf } from "./reach.ts";
+export {
+  clientTlsOf,
+  type NetworkExposure,
+  /** @deprecated Use `NetworkExposure`. */
+  type NetworkExposure as Reach,
+  getNetworkExposure,
+  getNetworkExposure as reachOf,
+} from "./reach.ts";
 export { hasCredential } from "./rules/security.ts";
 export { environmentNames, environmentPresets } from "./presets/environments.ts";
 export { sizeNames, sizePresets } from "./presets/sizes.ts";

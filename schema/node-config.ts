@@ -1,6 +1,6 @@
 /** The node config: the file that `quorumkit-node start --config` reads, generated from a cluster spec or written by hand. */
 import { z } from "zod";
-import { chosenValues } from "./implicit-values.ts";
+import { implicitDefaults } from "./implicit-values.ts";
 import { cluster } from "./concerns/cluster.ts";
 import { multiRegion } from "./concerns/multi-region.ts";
 import { node } from "./concerns/node.ts";
@@ -36,7 +36,7 @@ export const nodeConfigSchema = section(
 /** A node config with all defaults applied. */
 export type NodeConfig = z.output<typeof nodeConfigSchema>;
 
-registerImplicitValues(nodeConfigSchema, chosenValues);
+registerImplicitValues(nodeConfigSchema, implicitDefaults);
 
 /** The schema and validation rules of a node config. */
 export const nodeConfigModel: Model<NodeConfig> = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readClusterSpec } from "./cluster-spec.ts";
 import { readNodeConfig } from "./node-config.ts";
-import { reachOf } from "./reach.ts";
+import { getNetworkExposure } from "./reach.ts";
 
 const ingress = { kind: "ingress", host: "orders.example.com" };
 
@@ -64,7 +64,7 @@ for (const { name, spec, reach, auth, tls } of [
     const { value, errors, warnings } = readClusterSpec({ name: "orders", system: "coordinator", ...spec });
     assert.deepEqual([errors, warnings], [[], []]);
     assert.ok(value !== undefined);
-    assert.deepEqual([reachOf(value), value.security.auth.enabled], [reach, auth]);
+    assert.deepEqual([getNetworkExposure(value), value.security.auth.enabled], [reach, auth]);
     assert.deepEqual([value.api.tls.enabled, value.loadBalancer.tls.enabled], tls);
   });
 }

@@ -6,13 +6,13 @@ import type { ClusterSpec } from "./cluster-spec.ts";
 import { isLoopback } from "./concerns/loopback.ts";
 
 /** `machine`: only processes on the same host; `kubernetes`: pods in the Kubernetes cluster; `network`: other hosts. */
-export type Reach = "machine" | "kubernetes" | "network";
+export type NetworkExposure = "machine" | "kubernetes" | "network";
 
 type Spec = Pick<ClusterSpec, "api" | "loadBalancer" | "target">;
 
 /** Returns who can reach a cluster's API, directly or through its load balancer. */
-export function reachOf({ api, loadBalancer, target }: Spec): Reach {
-  const fromAddress = (address: string): Reach => (isLoopback(address) ? "machine" : "network");
+export function getNetworkExposure({ api, loadBalancer, target }: Spec): NetworkExposure {
+  const fromAddress = (address: string): NetworkExposure => (isLoopback(address) ? "machine" : "network");
   switch (target.kind) {
     case "single-node":
       return fromAddress(
@@ -45,7 +45,7 @@ export const secureDefaultPaths = [
 
 /** Returns the defaults that secure an exposed cluster. An Ingress or route terminates TLS itself and uses HTTP behind it. */
 export function secureDefaults(spec: Spec): Record<string, unknown> {
-  const reach = reachOf(spec);
+  const reach = getNetworkExposure(spec);
   if (reach === "machine") return {};
   const { kind, kubernetes } = spec.target;
   const terminatesTlsElsewhere = kind === "kubernetes" && kubernetes.ingress.kind !== "none";

@@ -21,7 +21,7 @@ export function regionsWithData({ list }: Pick<Regions, "list">): Region[] {
 }
 
 /** Returns the initial primary region, or the leader's preferred region. */
-export function firstPrimaryOf({ list }: Pick<Regions, "list">): Region | undefined {
+export function getInitialPrimary({ list }: Pick<Regions, "list">): Region | undefined {
   return list.find(({ role }) => role === "primary");
 }
 
@@ -48,7 +48,7 @@ export function roundTripBetween(a: Region, b: Region): number | undefined {
  * Returns how long the lease record must be unchanged before another region may acquire it. The margin allows for clock
  * drift.
  */
-export function takeOverMilliseconds(leaseMilliseconds: number): number {
+export function failoverDelayMilliseconds(leaseMilliseconds: number): number {
   return leaseMilliseconds * 1.2;
 }
 

@@ -1,6 +1,6 @@
 /** Test resources, as the components register them. */
-import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
+import { layer } from "@quorumkit/schema";
 import { parse, stringify } from "yaml";
 import { mapLeaves } from "../../components/plan/args/leaves.ts";
 import { unknownValue as wireUnknown, unwrap } from "../../components/provider/core/values.ts";
@@ -11,7 +11,7 @@ import {
 import type { KubernetesObject } from "../../components/targets/kubernetes/object.ts";
 import { captureRegistrations } from "../../test/engine/mocks.ts";
 import { policies } from "../policies.ts";
-import { judge, type Finding, type PolicyOptions } from "../policy.ts";
+import { evaluatePolicy, type Finding, type PolicyOptions } from "../policy.ts";
 import { unknownValue, type Resource, type Values } from "../resource.ts";
 
 /** Creates a kit resource that carries a node config. */
@@ -92,12 +92,12 @@ export async function registerCluster(
 export function getFindings(name: string, resources: readonly Resource[], options?: PolicyOptions): Finding[] {
   const policy = policies.find((candidate) => candidate.name === name);
   assert.ok(policy, `no policy ${name}`);
-  return judge(policy, resources, options);
+  return evaluatePolicy(policy, resources, options);
 }
 
 /** Returns the names of the error-level policies that have findings. */
 export function getRejectingPolicies(resources: readonly Resource[]): string[] {
   return policies
-    .filter((policy) => policy.severity === "error" && judge(policy, resources).length > 0)
+    .filter((policy) => policy.severity === "error" && evaluatePolicy(policy, resources).length > 0)
     .map(({ name }) => name);
 }

@@ -1,9 +1,9 @@
 /** Collects all warnings that a user sees when a component runs with the policy pack. */
 import type { TestContext } from "node:test";
-import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "../../components/index.ts";
 import { mapAt } from "@quorumkit/schema";
+import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "../../components/index.ts";
 import { policies } from "../policies.ts";
-import { judge } from "../policy.ts";
+import { evaluatePolicy } from "../policy.ts";
 import { registeredResources } from "./resources.ts";
 
 const components = {
@@ -21,7 +21,7 @@ export async function collectWarnings(t: TestContext, args: object): Promise<str
   t.mock.method(console, "warn", (message: string) => found.add(message));
   for (const firstPreview of [true, false]) {
     const resources = await registeredResources(() => new components[kind]("cluster", args as never), firstPreview);
-    for (const policy of policies) if (judge(policy, resources).length > 0) found.add(policy.name);
+    for (const policy of policies) if (evaluatePolicy(policy, resources).length > 0) found.add(policy.name);
   }
   return [...found];
 }

@@ -20,7 +20,7 @@ export function commonHostOf(address: string): string {
  * The minimum delay between a pod's termination request and the node's stop, because requests keep arriving for a few
  * seconds.
  */
-export const leastStopSeconds = 5;
+export const minStopDelaySeconds = 5;
 
 /** How long a node may take to stop after draining: the timeouts of its phases (node-runtime/node/node-phases.ts). */
 export const stopPhasesSeconds = 145;

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { importConfig } from "./import-config.ts";
-import type { Imported } from "./types.ts";
+import type { ImportResult } from "./types.ts";
 
 const peer = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
 const bcrypt = "$2b$12$abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0";
 
-const getErrors = ({ problems }: Imported) =>
+const getErrors = ({ problems }: ImportResult) =>
   problems.filter(({ severity }) => severity === "error").map(({ path, rule, message }) => ({ path, rule, message }));
 
 test("rejects a duplicate key with its location", () => {

@@ -13,7 +13,7 @@ import { rulingsByRule } from "./rulings.ts";
 import { acceptedOllamamax } from "./testing/accepted-ollamamax.ts";
 import { acceptedOthers } from "./testing/accepted-others.ts";
 import { rejected } from "./testing/rejected.ts";
-import type { Imported } from "./types.ts";
+import type { ImportResult } from "./types.ts";
 
 const accepted = { ...acceptedOllamamax, ...acceptedOthers };
 const directory = new URL("fixtures/", import.meta.url);
@@ -57,7 +57,7 @@ function covers(pattern: string, leaf: string): boolean {
   );
 }
 
-function lostLeaves(config: unknown, { mappings, notes, problems }: Imported): string[] {
+function lostLeaves(config: unknown, { mappings, notes, problems }: ImportResult): string[] {
   const fragment = notes.some(({ ruling }) => ruling === "import.fragments") ? "inference.fault_tolerance." : "";
   const dropped = notes.filter(({ kind }) => kind === "dropped").map(({ from }) => from);
   const handled = [...mappings.map(({ from }) => from), ...dropped, ...problems.map(({ path }) => path)];
@@ -67,7 +67,7 @@ function lostLeaves(config: unknown, { mappings, notes, problems }: Imported): s
 }
 
 /** Asserts that values without a `converted` note are the same in the spec as in the file. */
-function assertUnchanged(config: unknown, { spec, mappings, notes }: Imported): void {
+function assertUnchanged(config: unknown, { spec, mappings, notes }: ImportResult): void {
   const converted = notes.filter(({ kind }) => kind === "converted").map(({ from }) => from);
   for (const { from, to } of mappings) {
     const target = valueAt(spec, parsePath(to));

@@ -9,7 +9,7 @@ import { maif } from "./maif.ts";
 import { ollamamax } from "./ollamamax.ts";
 import { readFile, type FileContent } from "./read-file.ts";
 import { rulingsByRule } from "./rulings.ts";
-import type { Format, Imported, ImportFormat, ImportProblem } from "./types.ts";
+import type { Format, ImportResult, ImportFormat, ImportProblem } from "./types.ts";
 
 export const formats: Readonly<Record<ImportFormat, Format>> = { ollamamax, coordinator, grape, maif };
 
@@ -28,7 +28,7 @@ export interface ImportOptions {
  * rulings reject are errors; renamed and dropped keys produce notes. The spec contains the file's values, which apply on top
  * of its system's defaults.
  */
-export function importConfig(text: string, options: ImportOptions = {}): Imported {
+export function importConfig(text: string, options: ImportOptions = {}): ImportResult {
   const content = readFile(text);
   if (content.config === undefined) return toRejectedImport(content.problems, content);
   const format = detectFormat(content.config, options.format ?? "auto");
@@ -50,7 +50,7 @@ export function importConfig(text: string, options: ImportOptions = {}): Importe
   return { format: format.name, spec: valid ? orderKeys(draft.spec) : undefined, problems, notes, mappings };
 }
 
-function toRejectedImport(problems: ImportProblem[], { notes }: FileContent): Imported {
+function toRejectedImport(problems: ImportProblem[], { notes }: FileContent): ImportResult {
   return { format: undefined, spec: undefined, problems, notes, mappings: [] };
 }
 

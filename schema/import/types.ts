@@ -42,7 +42,7 @@ export interface Mapping {
 }
 
 /** The result of an import. */
-export interface Imported {
+export interface ImportResult {
   /** The file's format, or undefined if it was not recognized. */
   format: ImportFormat | undefined;
   /** The cluster spec in stack file format (snake_case), with only the file's values. Undefined if there are errors. */

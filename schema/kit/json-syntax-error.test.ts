@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { describeJsonFault, findJsonSyntaxError } from "./json-syntax-error.ts";
+import { describeJsonSyntaxError, findJsonSyntaxError } from "./json-syntax-error.ts";
 
 test("consumes all valid JSON", () => {
   fc.assert(
@@ -32,6 +32,6 @@ test("finds the position of the first syntax error", () => {
 });
 
 test("reports line and column without quoting the input", () => {
-  assert.equal(describeJsonFault('{\n  "password": hunter2\n}'), "expected a value at line 2, column 15");
-  assert.equal(describeJsonFault('["😀"'), 'expected "," or "]" at line 1, column 6, but the input ends');
+  assert.equal(describeJsonSyntaxError('{\n  "password": hunter2\n}'), "expected a value at line 2, column 15");
+  assert.equal(describeJsonSyntaxError('["😀"'), 'expected "," or "]" at line 1, column 6, but the input ends');
 });

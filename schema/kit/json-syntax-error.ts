@@ -18,7 +18,7 @@ interface JsonSyntaxError {
  * Returns a message such as `expected ":" at line 1, column 6`.
  * @param text the input that `JSON.parse` rejected
  */
-export function describeJsonFault(text: string): string {
+export function describeJsonSyntaxError(text: string): string {
   if (text.length > maxLocatedLength) return "the input is too large to locate the error";
   const { position, expected } = findJsonSyntaxError(text);
   const lines = text.slice(0, position).split("\n");

@@ -1,6 +1,6 @@
 /** Validation rules for the Kubernetes target. */
 import type { ClusterSpec } from "../cluster-spec.ts";
-import { leastStopSeconds, stopPhasesSeconds } from "../concerns/kubernetes.ts";
+import { minStopDelaySeconds, stopPhasesSeconds } from "../concerns/kubernetes.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
 import { clientTlsOf } from "../reach.ts";
 import { type Rule, violationIf } from "./rule.ts";
@@ -15,7 +15,7 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
       "On Kubernetes, stop_timeout should cover the last incoming requests, api.drain_timeout and the node's shutdown.",
     reads: ["target.kind", `${base}.stopTimeout`, "api.drainTimeout"],
     check: ({ api, target: { kind, kubernetes } }) => {
-      const min = parseDuration(api.drainTimeout) + (leastStopSeconds + stopPhasesSeconds) * 1_000;
+      const min = parseDuration(api.drainTimeout) + (minStopDelaySeconds + stopPhasesSeconds) * 1_000;
       return violationIf(kind === "kubernetes" && parseDuration(kubernetes.stopTimeout) < min, {
         path: `${base}.stopTimeout`,
         message: `target.kubernetes.stop_timeout ${kubernetes.stopTimeout} is too short: a node may be killed while it is still shutting down`,

@@ -2,7 +2,7 @@
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { isLoopback } from "../concerns/loopback.ts";
 import type { NodeConfig } from "../node-config.ts";
-import { clientTlsOf, secureDefaults, reachOf } from "../reach.ts";
+import { clientTlsOf, secureDefaults, getNetworkExposure } from "../reach.ts";
 import { type Rule, violationIf } from "./rule.ts";
 import { hasCredential } from "./security.ts";
 
@@ -24,7 +24,7 @@ function missingTls({ api, target, loadBalancer }: Scope): "api.tls.enabled" | "
 function isExposed({ api, target, loadBalancer }: Scope): boolean {
   return target === undefined || loadBalancer === undefined
     ? !isLoopback(api.host)
-    : reachOf({ api, target, loadBalancer }) !== "machine";
+    : getNetworkExposure({ api, target, loadBalancer }) !== "machine";
 }
 
 export const exposureRules: readonly Rule<Scope>[] = [

@@ -1,6 +1,6 @@
 /** Validation rules for where the data and backups of a multi-region cluster (`regions.mode`) are stored. */
 import type { ClusterSpec } from "../cluster-spec.ts";
-import { firstPrimaryOf, type Region, regionsWithData } from "../regions.ts";
+import { getInitialPrimary, type Region, regionsWithData } from "../regions.ts";
 import { regionsHaveOwnBuckets } from "./backup.ts";
 import { threeRegions } from "./region-examples.ts";
 import { withMode } from "./region-modes.ts";
@@ -87,7 +87,7 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
     reads: ["regions.list", "regions.jurisdiction"],
     check: ({ regions }) => {
       const { list, jurisdiction } = regions;
-      const primary = firstPrimaryOf(regions);
+      const primary = getInitialPrimary(regions);
       if (primary === undefined) return [];
       if (jurisdiction !== undefined && !list.some(({ jurisdictions }) => jurisdictions.includes(jurisdiction))) {
         const want = `${jurisdiction} in regions.list[].jurisdictions of each region with data, or no regions.jurisdiction`;
