@@ -134,7 +134,7 @@ async function listNames(path: string): Promise<string[]> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return [];
-    if (code === "ENOTDIR") throw new Error(`${path} is a file, not a directory`);
+    if (code === "ENOTDIR") throw new Error(`${path} is a file, not a directory`, { cause: error });
     throw error;
   }
 }

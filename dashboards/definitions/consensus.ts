@@ -1,7 +1,7 @@
 /** The consensus dashboard: leadership, the Raft log, disk latency and the peer network. */
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { stat, states, timeSeries } from "../kit/panel-kinds.ts";
-import { increase, maxBy, maximum, percentiles, quantile, quantileBy, rate, sum } from "../kit/query.ts";
+import { increase, maxBy, maximum, percentiles, quantileBy, rate, sum } from "../kit/query.ts";
 import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 import { databaseRow, engineRow } from "./engine.ts";
 
