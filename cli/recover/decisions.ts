@@ -35,9 +35,7 @@ export function hasQuorum(members: readonly MemberStatus[]): boolean {
 /** @throws RefusalError */
 export function planQuorumRecovery(members: readonly MemberData[], request: QuorumRequest): QuorumPlan {
   const recovered = members.filter(({ state }) => state === "recovered");
-  const intact = members
-    .filter((data) => data.state === "intact")
-    .sort((left, right) => right.term - left.term || right.index - left.index);
+  const intact = members.filter((data) => data.state === "intact").sort(newestFirst);
   const clusters = Map.groupBy(intact, (data) => data.cluster_id);
 
   // Log positions of different clusters are not comparable.
@@ -71,10 +69,7 @@ export function planQuorumRecovery(members: readonly MemberData[], request: Quor
         "`quorumkit recover quorum --accept-partial-data`.",
     );
   }
-  const newer = intact.filter(
-    (other) =>
-      other.cluster_id === survivor.cluster_id && (other.term - survivor.term || other.index - survivor.index) > 0,
-  );
+  const newer = intact.filter((other) => other.cluster_id === survivor.cluster_id && newestFirst(other, survivor) < 0);
   return { survivor: survivor.id, forceSingle: true, newer: newer.map(({ id }) => id), ...(partial && { partial }) };
 }
 
@@ -144,6 +139,10 @@ export function recommend(members: readonly MemberStatus[], data: readonly Membe
   if (unusable.length > 0)
     return `The cluster has a quorum, but not all data is usable. ${suggestReplacement(unusable)}`;
   return "The cluster has a quorum. Check the logs of the members that are not ready; `pulumi up` starts stopped containers.";
+}
+
+function newestFirst(left: { term: number; index: number }, right: typeof left): number {
+  return right.term - left.term || right.index - left.index;
 }
 
 function suggestReplacement(members: readonly { id: string }[]): string {

@@ -1,14 +1,15 @@
 /** `quorumkit recover` without a subcommand. */
-import { z } from "zod";
+import { diagnosisResult } from "@quorumkit/schema/internal/recovery.ts";
 import { docsPath } from "../docs.ts";
 import { recommend } from "./decisions.ts";
-import { type ClusterHandle, describeData, inspectMembers, type MemberStatus, probeCluster } from "./members.ts";
-
-/** The output of `quorumkit-node recover --json`. */
-const nodeDiagnosis = z.object({
-  findings: z.array(z.object({ condition: z.string(), node: z.string().nullable(), evidence: z.array(z.string()) })),
-  unchecked: z.array(z.string()).default([]),
-});
+import {
+  type ClusterHandle,
+  describeData,
+  inspectMembers,
+  type MemberStatus,
+  probeCluster,
+  runRecover,
+} from "./members.ts";
 
 /** @returns whether the cluster is healthy */
 export async function diagnose(cluster: ClusterHandle, print: (line: string) => void): Promise<boolean> {
@@ -39,13 +40,9 @@ function describeStatus({ id, state, reasons, view }: MemberStatus): string {
 
 /** The node's own diagnosis finds what readiness does not show, such as diverged data. */
 async function fetchFindings({ platform }: ClusterHandle, member: string): Promise<string[]> {
-  let [stdout, stderr] = ["", ""];
-  await platform.exec(member, ["recover", "--json"], {
-    stdout: (text) => (stdout += text),
-    stderr: (text) => (stderr += text),
-  });
+  const { stdout, stderr } = await runRecover(platform.exec, member, []);
   try {
-    const { findings, unchecked } = nodeDiagnosis.parse(JSON.parse(stdout));
+    const { findings, unchecked } = diagnosisResult.parse(JSON.parse(stdout));
     return [
       ...findings.map(({ condition, node, evidence }) => `${condition} (${node ?? "cluster"}): ${evidence.join("; ")}`),
       ...unchecked.map((reason) => `Not checked: ${reason}`),

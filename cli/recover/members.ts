@@ -1,6 +1,5 @@
 /** Reads the status and the data of the members, and waits until the cluster is healthy. */
 import { describeRedundancyProblem, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
-import { z } from "zod";
 import {
   followMembers,
   isReady,
@@ -12,6 +11,7 @@ import {
 } from "@quorumkit/components/internal/provider/cluster/formation.ts";
 import { nodeApi } from "@quorumkit/components/internal/provider/cluster/node-api.ts";
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
+import { type InspectResult, inspectResult } from "@quorumkit/schema/internal/recovery.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
 import type { DeployedCluster } from "./stack-state.ts";
 
@@ -34,32 +34,13 @@ export interface ClusterStatus {
   members: readonly MemberStatus[];
   /** Empty if all members are ready and vote in the same cluster. */
   problems: readonly string[];
+  probes: MemberProbe[];
 }
 
-/** The output of `quorumkit-node recover inspect --json`. */
-const memberData = z.discriminatedUnion("state", [
-  z.object({ state: z.literal("empty") }),
-  z.object({ state: z.literal("corrupted"), detail: z.string() }),
-  z.object({ state: z.literal("recovered") }),
-  z.object({
-    state: z.literal("intact"),
-    cluster_id: z.string().nullable(),
-    term: z.number(),
-    index: z.number(),
-    unchecked: z.string().optional(),
-    /** It has only some of the shards or blocks. */
-    partial: z.boolean().optional(),
-  }),
-]);
-
-export type MemberData = { id: string } & z.output<typeof memberData>;
+export type MemberData = { id: string } & InspectResult;
 
 /** Uses the same health check as `pulumi up`. */
-export function probeCluster({
-  deployed,
-  platform,
-  signal,
-}: ClusterHandle): Promise<ClusterStatus & { probes: MemberProbe[] }> {
+export function probeCluster({ deployed, platform, signal }: ClusterHandle): Promise<ClusterStatus> {
   return platform.withNodes(async (nodes) => {
     const probes = await probeMembers(nodeApi(deployed.cluster, deployed.joinToken), nodes, signal);
     const members = probes.map((probe): MemberStatus => {
@@ -111,7 +92,7 @@ export async function inspectMembers(cluster: ClusterHandle): Promise<MemberData
 
 async function inspectMember(cluster: ClusterHandle, id: string): Promise<MemberData> {
   if (!(await cluster.platform.hasVolume(id))) return { id, state: "empty" };
-  return { id, ...memberData.parse(await runRecoveryStep(cluster, id, ["inspect"])) };
+  return { id, ...inspectResult.parse(await runRecoveryStep(cluster, id, ["inspect"])) };
 }
 
 /**
@@ -123,15 +104,21 @@ export async function runRecoveryStep(
   member: string,
   args: readonly string[],
 ): Promise<unknown> {
-  let [stdout, stderr] = ["", ""];
-  const code = await platform.runOneOff(member, ["recover", ...args, "--json"], {
-    stdout: (text) => (stdout += text),
-    stderr: (text) => (stderr += text),
-  });
+  const { code, stdout, stderr } = await runRecover(platform.runOneOff, member, args);
   if (code === 0) return JSON.parse(stdout) as unknown;
   throw new Error(
     `\`quorumkit-node recover ${args.join(" ")}\` failed for ${member} (exit code ${code}):\n${stderr.trim()}`,
   );
+}
+
+/** Runs `quorumkit-node recover --json`, and collects its output. */
+export async function runRecover(run: Platform["exec"], member: string, args: readonly string[]) {
+  let [stdout, stderr] = ["", ""];
+  const code = await run(member, ["recover", ...args, "--json"], {
+    stdout: (text) => (stdout += text),
+    stderr: (text) => (stderr += text),
+  });
+  return { code, stdout, stderr };
 }
 
 export function describeData(data: MemberData): string {

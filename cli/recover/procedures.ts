@@ -1,6 +1,6 @@
 /** The procedures that change a cluster. Each one reads the current state first, so it can be rerun after an interruption. */
-import { z } from "zod";
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
+import { forceSingleResult, resetResult } from "@quorumkit/schema/internal/recovery.ts";
 import {
   checkReplacement,
   hasQuorum,
@@ -28,9 +28,6 @@ export interface Operator {
 
 /** A member may still report that it is ready for a few seconds after the quorum was lost. In milliseconds. */
 const quorumLossDelay = 15_000;
-
-const resetResult = z.object({ moved_to: z.string().nullable() });
-const forceSingleResult = z.object({ moved_to: z.string(), keys: z.number(), revision: z.number() });
 
 export async function recoverQuorum(cluster: ClusterHandle, request: QuorumRequest, operator: Operator): Promise<void> {
   await requireNoQuorum(cluster);

@@ -14,38 +14,31 @@ export interface CommonOptions {
 }
 
 /** @throws ConfigError */
-export async function withLocalNode<Value>(
-  { config: files }: CommonOptions,
-  output: Output,
-  work: (node: LocalNode) => Promise<Value>,
-): Promise<Value> {
+export async function openLocalNode({ config: files }: CommonOptions, output: Output): Promise<LocalNode & Disposable> {
   const { config } = await checkConfig({ file: files, environment: process.env });
   await useDeployedPrograms(files);
+  // The running program is also the one that starts the node.
+  const program = [process.execPath, realpathSync(process.argv[1] ?? "")];
   const asker = await NodeApiClient.forCluster(config);
   const report = (text: string): void => {
     output.err(text);
   };
-  try {
-    return await work({ config, files, asker, report, now: Date.now, program: [process.execPath, getEntryScript()] });
-  } finally {
+  const close = (): void => {
     asker.close();
-  }
+  };
+  return { config, files, asker, report, now: Date.now, program, [Symbol.dispose]: close };
 }
 
-/** Returns the path of the running program, which is also used to start the node. */
-function getEntryScript(): string {
-  return realpathSync(process.argv[1] ?? "");
+/** Formats a heading and the numbered steps that the operator must take. */
+export function formatNextSteps(heading: string, steps: readonly string[]): string {
+  return [`${heading} Next:`, ...steps.map((step, index) => `  ${index + 1}. ${step}`)].join("\n");
 }
 
 /**
  * Prompts for confirmation. Without a terminal, `--yes` is required.
  * @throws CommandError if not confirmed
  */
-export async function confirm(
-  description: string,
-  { yes = false }: Pick<CommonOptions, "yes">,
-  output: Output,
-): Promise<void> {
+export async function confirm(description: string, { yes = false }: CommonOptions, output: Output): Promise<void> {
   if (yes) {
     output.err(description);
     return;
@@ -56,13 +49,8 @@ export async function confirm(
     });
   }
   output.err(description);
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    const reply = await lines.question("Type yes to continue: ");
-    if (reply.trim() === "yes") return;
-  } finally {
-    lines.close();
-  }
+  using prompt = createInterface({ input: process.stdin, output: process.stderr });
+  if ((await prompt.question("Type yes to continue: ")).trim() === "yes") return;
   throw new CommandError("nothing was changed", exitCode.failure);
 }
 

@@ -25,7 +25,7 @@ import {
   listUnknownSides,
 } from "../../fault-tolerance/reconciler/diagnosis/split-brain.ts";
 import type { Diagnosis } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
-import { type CommonOptions, confirm, requireCluster, withLocalNode } from "./context.ts";
+import { type CommonOptions, confirm, requireCluster, formatNextSteps, openLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {
   /** Only stop the node. */
@@ -48,34 +48,33 @@ export async function restartCommand(options: RestartOptions, output: Output): P
   if (options.stop === true && options.start === true) {
     throw new CommandError("--stop and --start are mutually exclusive; omit both to restart the node", exitCode.usage);
   }
-  await withLocalNode(options, output, async (node) => {
-    const { id } = node.config.node;
-    if (options.stop !== true) await requirePrograms(node.config);
-    const order = startOrder(node.config);
-    const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "restarts";
-    const description = [
-      `This ${parts} ${id} on this host. Its data is not changed.`,
-      `To restart the whole cluster, run this command with --stop on every host, then with --start on every host: ${order.join(", ")}.`,
-      `The cluster is unavailable until ${quorumSize(order.length)} of ${order.length} members are running.`,
-    ].join("\n");
-    await confirm(description, options, output);
-    let stopped: string | null = null;
-    let state: string = "stopped";
-    if (options.start !== true) stopped = (await stopLocal(node)) ?? "not running";
-    if (stopped === "not running") await requireDown(node);
-    if (options.stop !== true) {
-      // A restored member needs no others, and they can only rejoin once it is ready. The node itself reports unreadable data.
-      const isAlone = await readLocalData(node.config.storage).then(isNewlyRestored, () => false);
-      state = await startLocal(node, isAlone ? "ready" : "waiting");
-    }
-    const text =
-      state === "ready"
-        ? `${id} is ready. To verify the cluster, run quorumkit-node recover --config …, then check GET /api/v1/cluster/integrity`
-        : state === "waiting"
-          ? `${id} is running and waiting for the other members: continue on the next host`
-          : `${id} is stopped. When all nodes are stopped, run quorumkit-node recover restart --start on ${order.join(", ")}`;
-    printResult(output, { ok: true, node_id: id, stopped, state, start_order: order }, text);
-  });
+  using node = await openLocalNode(options, output);
+  const { id } = node.config.node;
+  if (options.stop !== true) await requirePrograms(node.config);
+  const order = startOrder(node.config);
+  const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "restarts";
+  const description = [
+    `This ${parts} ${id} on this host. Its data is not changed.`,
+    `To restart the whole cluster, run this command with --stop on every host, then with --start on every host: ${order.join(", ")}.`,
+    `The cluster is unavailable until ${quorumSize(order.length)} of ${order.length} members are running.`,
+  ].join("\n");
+  await confirm(description, options, output);
+  let stopped: string | null = null;
+  let state: string = "stopped";
+  if (options.start !== true) stopped = (await stopLocal(node)) ?? "not running";
+  if (stopped === "not running") await requireDown(node);
+  if (options.stop !== true) {
+    // A restored member needs no others, and they can only rejoin once it is ready. The node itself reports unreadable data.
+    const isAlone = await readLocalData(node.config.storage).then(isNewlyRestored, () => false);
+    state = await startLocal(node, isAlone ? "ready" : "waiting");
+  }
+  const text =
+    state === "ready"
+      ? `${id} is ready. To verify the cluster, run quorumkit-node recover --config …, then check GET /api/v1/cluster/integrity`
+      : state === "waiting"
+        ? `${id} is running and waiting for the other members: continue on the next host`
+        : `${id} is stopped. When all nodes are stopped, run quorumkit-node recover restart --start on ${order.join(", ")}`;
+  printResult(output, { ok: true, node_id: id, stopped, state, start_order: order }, text);
 }
 
 /** A node that runs with different config files, or in another container, is not found among the processes. */
@@ -90,31 +89,26 @@ async function requireDown({ asker, config: { node } }: LocalNode): Promise<void
 
 /** @throws ConfigError, CommandError */
 export async function splitBrainCommand(options: CommonOptions, output: Output): Promise<void> {
-  await withLocalNode(options, output, async (node) => {
-    requireCluster(node.config);
-    const facts = await gatherCluster(node.asker, node.config, node.files);
-    const sides = findSides(facts);
-    const lines = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
-      contact.state === "up"
-        ? `  ${nodeId}: leader ${leader ?? "none"}, term ${term ?? 0}, cluster ${clusterId ?? "none"}`
-        : `  ${nodeId}: ${contact.detail}`,
-    );
-    if (sides === undefined) {
-      const unknown = listUnknownSides(facts).join(", ");
-      if (unknown !== "") {
-        const problem = `a split brain cannot be ruled out, because the cluster of ${unknown} is unknown. Nothing was changed:`;
-        throw new CommandError([problem, ...lines].join("\n"), exitCode.failure);
-      }
-      printResult(
-        output,
-        { ok: true, split: false, changed: false },
-        ["no split brain detected:", ...lines].join("\n"),
-      );
-      return;
+  using node = await openLocalNode(options, output);
+  requireCluster(node.config);
+  const facts = await gatherCluster(node.asker, node.config, node.files);
+  const sides = findSides(facts);
+  const lines = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
+    contact.state === "up"
+      ? `  ${nodeId}: leader ${leader ?? "none"}, term ${term ?? 0}, cluster ${clusterId ?? "none"}`
+      : `  ${nodeId}: ${contact.detail}`,
+  );
+  if (sides === undefined) {
+    const unknown = listUnknownSides(facts).join(", ");
+    if (unknown !== "") {
+      const problem = `a split brain cannot be ruled out, because the cluster of ${unknown} is unknown. Nothing was changed:`;
+      throw new CommandError([problem, ...lines].join("\n"), exitCode.failure);
     }
-    output.err(["split brain:", ...lines].join("\n"));
-    await resolveSplitBrain(node, sides, options, output);
-  });
+    printResult(output, { ok: true, split: false, changed: false }, ["no split brain detected:", ...lines].join("\n"));
+    return;
+  }
+  output.err(["split brain:", ...lines].join("\n"));
+  await resolveSplitBrain(node, sides, options, output);
 }
 
 async function resolveSplitBrain(
@@ -160,52 +154,47 @@ export interface ForceSingleOptions extends CommonOptions {
 
 /** @throws ConfigError, CommandError */
 export async function forceSingleCommand(options: ForceSingleOptions, output: Output): Promise<void> {
-  await withLocalNode(options, output, async (node) => {
-    const { config } = node;
-    requireCluster(config);
-    const { facts } = await observeUntil(node, isLeaderSettled);
-    const own = facts.nodes.find(({ nodeId }) => nodeId === config.node.id);
-    if (own?.quorum?.ok === true && own.quorum.voters === 1) {
-      printResult(
-        output,
-        { ok: true, changed: false },
-        `${config.node.id} is already a single-member cluster and has a quorum`,
-      );
-      return;
-    }
-    requireQuorumLost(facts, options, config.cluster.name);
-    const isPartial = await hasPartialData(config);
-    if (isPartial && options.acceptPartialData !== true) {
-      throw new CommandError(
-        `${config.node.id} has only a part of the data, because replication_factor is below the number of members. Nothing was changed. ` +
-          "Restore a backup (docs/runbooks/procedures/complete-loss.md), or accept the loss of the rest with --accept-partial-data",
-        exitCode.failure,
-      );
-    }
-    if (options.start) await requirePrograms(config);
-    const others = config.cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
-    const description = [
-      `This makes ${config.node.id} the only member of cluster ${config.cluster.name} and removes ${others.join(", ")}.`,
-      "Writes that only the removed members have are lost. They must stay down permanently: an old member that returns with its data would form a second cluster.",
-      ...(isPartial ? ["Older data of which this member has no copy is lost too."] : []),
-      "The original data on this host is moved aside unchanged.",
-    ].join("\n");
-    await confirm(description, options, output);
-    await stopLocal(node);
-    const result = await forceSingle(config, node);
-    const state = options.start ? await startLocal(node) : "stopped";
-    const next = [
-      ...(options.start ? [] : [`start ${config.node.id} as usual`]),
-      `on each of ${others.join(", ")}, run quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its old data aside and rejoins it empty)`,
-      "compare the data with your clients' records: acknowledged writes that only the lost members had are gone",
-    ];
-    const text = [
-      `${config.node.id} is now a single-member cluster with ${result.keys} keys at revision ${result.revision}. The original data is in ${result.movedTo}. Next:`,
-      ...next.map((line, index) => `  ${index + 1}. ${line}`),
-    ].join("\n");
-    const { movedTo, revision, keys } = result;
-    printResult(output, { ok: true, changed: true, moved_to: movedTo, revision, keys, state, next }, text);
-  });
+  using node = await openLocalNode(options, output);
+  const { config } = node;
+  requireCluster(config);
+  const { facts } = await observeUntil(node, isLeaderSettled);
+  const own = facts.nodes.find(({ nodeId }) => nodeId === config.node.id);
+  if (own?.quorum?.ok === true && own.quorum.voters === 1) {
+    printResult(
+      output,
+      { ok: true, changed: false },
+      `${config.node.id} is already a single-member cluster and has a quorum`,
+    );
+    return;
+  }
+  requireQuorumLost(facts, options, config.cluster.name);
+  const isPartial = await hasPartialData(config);
+  if (isPartial && options.acceptPartialData !== true) {
+    throw new CommandError(
+      `${config.node.id} has only a part of the data, because replication_factor is below the number of members. Nothing was changed. ` +
+        "Restore a backup (docs/runbooks/procedures/complete-loss.md), or accept the loss of the rest with --accept-partial-data",
+      exitCode.failure,
+    );
+  }
+  if (options.start) await requirePrograms(config);
+  const others = config.cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
+  const description = [
+    `This makes ${config.node.id} the only member of cluster ${config.cluster.name} and removes ${others.join(", ")}.`,
+    "Writes that only the removed members have are lost. They must stay down permanently: an old member that returns with its data would form a second cluster.",
+    ...(isPartial ? ["Older data of which this member has no copy is lost too."] : []),
+    "The original data on this host is moved aside unchanged.",
+  ].join("\n");
+  await confirm(description, options, output);
+  await stopLocal(node);
+  const result = await forceSingle(node);
+  const state = options.start ? await startLocal(node) : "stopped";
+  const next = [
+    ...(options.start ? [] : [`start ${config.node.id} as usual`]),
+    `on each of ${others.join(", ")}, run quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its old data aside and rejoins it empty)`,
+    "compare the data with your clients' records: acknowledged writes that only the lost members had are gone",
+  ];
+  const heading = `${config.node.id} is now a single-member cluster with ${result.keys} keys at revision ${result.revision}. The original data is in ${result.moved_to}.`;
+  printResult(output, { ok: true, changed: true, ...result, state, next }, formatNextSteps(heading, next));
 }
 
 /** A member keeps reporting a lost leader until an election timeout has passed. */

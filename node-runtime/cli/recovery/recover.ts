@@ -1,5 +1,6 @@
 /** `recover`: diagnoses the cluster, prints the planned actions, and runs them with --act. */
 import { setTimeout as delay } from "node:timers/promises";
+import type { DiagnosisResult } from "@quorumkit/schema/internal/recovery.ts";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { listUnchecked } from "../../fault-tolerance/reconciler/diagnosis/unchecked.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
@@ -16,7 +17,7 @@ import {
   getStdoutStyle,
   printResult,
 } from "../../common/command-output.ts";
-import { withLocalNode, type CommonOptions } from "./context.ts";
+import { type CommonOptions, openLocalNode } from "./context.ts";
 
 export interface RecoverOptions extends CommonOptions {
   act: boolean;
@@ -28,12 +29,10 @@ export interface RecoverOptions extends CommonOptions {
 
 /** @throws ConfigError; CommandError if a problem remains unresolved, or a check could not run */
 export async function recoverCommand(options: RecoverOptions, output: Output): Promise<void> {
-  await withLocalNode(options, output, async (node) => {
-    const supervised = options.supervised === true ? { supervised: true } : {};
-    const session = new RecoverySession({ ...node, ...supervised });
-    if (options.daemon) await watch(session, options, output);
-    else report(await session.run({ act: options.act }), options.act, output);
-  });
+  using node = await openLocalNode(options, output);
+  const session = new RecoverySession({ ...node, supervised: options.supervised });
+  if (options.daemon) await watch(session, options, output);
+  else report(await session.run({ act: options.act }), options.act, output);
 }
 
 /** Repeats the check until a stop signal arrives. */
@@ -84,7 +83,7 @@ const contactNames = {
   unreachable: "no-way",
 };
 
-function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): Record<string, unknown> {
+function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): DiagnosisResult & Record<string, unknown> {
   const unchecked = listUnchecked(facts);
   return {
     at: new Date(facts.at).toISOString(),
@@ -125,29 +124,18 @@ function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean
   }`;
   const waiting = pending.map((symptom) => `  pending: ${nameFinding(symptom)}: ${symptom.evidence[0] ?? ""}`);
   const unchecked = listUnchecked(facts).map((reason) => `  not checked: ${reason}`);
-  const own =
-    facts.local !== null &&
-    facts.local.process === null &&
-    facts.local.hasData &&
-    !facts.local.crashed &&
-    outcomes.length === 0
-      ? [`  ${facts.local.nodeId} was stopped cleanly and will not be restarted`]
-      : [];
+  if (outcomes.length > 0 || unchecked.length > 0) {
+    const findings = outcomes.flatMap((outcome) => formatOutcome(outcome, act, paint));
+    return [head, ...findings, ...waiting, ...unchecked].join("\n");
+  }
+  const { local } = facts;
+  const isStopped = local !== null && local.process === null && local.hasData && !local.crashed;
+  const own = isStopped ? [`  ${local.nodeId} was stopped cleanly and will not be restarted`] : [];
   const starting = up
     .filter(({ ready }) => ready === false)
     .map(({ nodeId, reasons }) => `  ${nodeId} is not ready: ${reasons.join("; ")}`);
-  if (outcomes.length === 0 && unchecked.length === 0) {
-    const quiet = starting.length + waiting.length === 0;
-    return [
-      `${head}; ${quiet ? "no problems found" : "no persistent problems found"}`,
-      ...own,
-      ...starting,
-      ...waiting,
-    ].join("\n");
-  }
-  return [head, ...outcomes.flatMap((outcome) => formatOutcome(outcome, act, paint)), ...waiting, ...unchecked].join(
-    "\n",
-  );
+  const verdict = starting.length + waiting.length === 0 ? "no problems found" : "no persistent problems found";
+  return [`${head}; ${verdict}`, ...own, ...starting, ...waiting].join("\n");
 }
 
 function formatOutcome(outcome: StepOutcome, act: boolean, paint: Output["style"]): string[] {

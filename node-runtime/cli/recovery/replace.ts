@@ -13,7 +13,7 @@ import {
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../../common/command-output.ts";
 import { observeUntil } from "../../fault-tolerance/reconciler/state/gather.ts";
-import { type CommonOptions, confirm, requireCluster, requireNode, withLocalNode } from "./context.ts";
+import { type CommonOptions, confirm, requireCluster, requireNode, formatNextSteps, openLocalNode } from "./context.ts";
 
 export interface ReplaceOptions extends CommonOptions {
   /** The node's ID. */
@@ -30,45 +30,36 @@ export async function replaceCommand(
   options: ReplaceOptions,
   output: Output,
 ): Promise<void> {
-  await withLocalNode(options, output, async (node) => {
-    const { config } = node;
-    requireNode(config, options.node);
-    requireCluster(config);
-    const { facts } = await observeUntil(node, ({ facts: current }) => {
-      // A running node may be ready soon: it has just started or is too busy to respond in time.
-      const running = getNodeIds(runningNodes(current));
-      const staysUnsafe = checkReplacement(current, options.node, running) !== undefined;
-      return staysUnsafe || checkReplacement(current, options.node) === undefined;
-    });
-    const problem = findProblem(why, options.node, facts);
-    if (problem === undefined && !options.force) {
-      const state = describeNodeState(options.node, facts);
-      const isRemote = options.node !== config.node.id;
-      if (isRemote && !isResponding(facts, options.node)) {
-        throw new CommandError(`${state}. To check its data, run this command on its host`, exitCode.failure);
-      }
-      const text = `${state}: there is nothing to replace. Use --force to replace it anyway`;
-      printResult(output, { ok: true, changed: false, node_id: options.node, detail: state }, text);
-      return;
-    }
-    requireRemainingQuorum(options.node, facts);
-    await (options.node === config.node.id
-      ? replaceLocal(node, problem, options, output)
-      : replaceRemote(node, problem, options, output));
+  using node = await openLocalNode(options, output);
+  const { config } = node;
+  requireNode(config, options.node);
+  requireCluster(config);
+  const { facts } = await observeUntil(node, ({ facts: current }) => {
+    // A running node may be ready soon: it has just started or is too busy to respond in time.
+    const running = getNodeIds(runningNodes(current));
+    const staysUnsafe = checkReplacement(current, options.node, running) !== undefined;
+    return staysUnsafe || checkReplacement(current, options.node) === undefined;
   });
+  const isLocal = options.node === config.node.id;
+  const problem = findProblem(why, options.node, facts);
+  if (problem === undefined && !options.force) {
+    const state = describeNodeState(options.node, facts);
+    if (!isLocal && !isResponding(facts, options.node)) {
+      throw new CommandError(`${state}. To check its data, run this command on its host`, exitCode.failure);
+    }
+    const text = `${state}: there is nothing to replace. Use --force to replace it anyway`;
+    printResult(output, { ok: true, changed: false, node_id: options.node, detail: state }, text);
+    return;
+  }
+  requireRemainingQuorum(options.node, facts);
+  const plan = isLocal
+    ? `This removes ${options.node} from the cluster, moves its data aside (nothing is deleted), and starts it empty. It then copies the state from the other members.`
+    : `This removes ${options.node} from the cluster. Its data can only be moved aside on its own host.`;
+  await confirm(problem === undefined ? plan : `${problem}\n${plan}`, options, output);
+  await (isLocal ? replaceLocal : replaceRemote)(node, options, output);
 }
 
-async function replaceLocal(
-  node: LocalNode,
-  problem: string | undefined,
-  options: ReplaceOptions,
-  output: Output,
-): Promise<void> {
-  const description = [
-    ...(problem === undefined ? [] : [problem]),
-    `This removes ${options.node} from the cluster, moves its data aside (nothing is deleted), and starts it empty. It then copies the state from the other members.`,
-  ].join("\n");
-  await confirm(description, options, output);
+async function replaceLocal(node: LocalNode, options: ReplaceOptions, output: Output): Promise<void> {
   const { movedTo, state } = await replaceLocalData(node, { start: options.start });
   const text =
     state === "stopped"
@@ -77,27 +68,17 @@ async function replaceLocal(
   printResult(output, { ok: true, changed: true, node_id: options.node, moved_to: movedTo ?? null, state }, text);
 }
 
-async function replaceRemote(
-  node: LocalNode,
-  problem: string | undefined,
-  options: ReplaceOptions,
-  output: Output,
-): Promise<void> {
-  const description = [
-    ...(problem === undefined ? [] : [problem]),
-    `This removes ${options.node} from the cluster. Its data can only be moved aside on its own host.`,
-  ].join("\n");
-  await confirm(description, options, output);
+async function replaceRemote(node: LocalNode, options: ReplaceOptions, output: Output): Promise<void> {
   const removed = await removeNode(node, options.node);
   const next = [
     `on the host of ${options.node}, run quorumkit-node recover corrupted --config node.yaml --node ${options.node} --yes (moves the old data aside and starts it empty)`,
     `if the host is lost, start a new one with the same node.id and address and an empty storage.data_dir; it joins automatically`,
     "poll GET /admin/cluster/sync-status until in_sync is true, then check GET /api/v1/cluster/integrity",
   ];
-  const text = [
-    removed ? `${options.node} is no longer a member. Next:` : `${options.node} had already been removed. Next:`,
-    ...next.map((line, index) => `  ${index + 1}. ${line}`),
-  ].join("\n");
+  const text = formatNextSteps(
+    `${options.node} ${removed ? "is no longer a member" : "had already been removed"}.`,
+    next,
+  );
   printResult(output, { ok: true, changed: removed, node_id: options.node, next }, text);
 }
 

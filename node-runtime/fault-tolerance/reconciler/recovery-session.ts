@@ -38,7 +38,7 @@ export type RecoveryResult = Diagnosis & { readonly outcomes: readonly StepOutco
 type ActionStep = RecoveryStep & { readonly action: RecoveryAction };
 
 interface SessionOptions extends LocalNode {
-  /** Whether systemd, Docker or Kubernetes restarts the node. Default: detected. */
+  /** Whether systemd, Docker or Kubernetes restarts the node. It is detected unless this is true. */
   supervised?: boolean | undefined;
 }
 
@@ -86,7 +86,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     const attempts = (await readJournal(this.#journalPath)).attempts.filter(
       (attempt) => this.#isRecent(attempt) || (attempt.node === "*" ? findings.length > 0 : affected.has(attempt.node)),
     );
-    const limits = getRecoveryLimits(config, supervised ?? (await isSupervised()));
+    const limits = getRecoveryLimits(config, supervised === true || (await isSupervised()));
     // The diagnosis is still reported if the journal cannot be written.
     await this.#recordFindings(facts, findings).catch((error: unknown) => {
       report(`cannot write the recovery journal: ${(error as Error).message}`);

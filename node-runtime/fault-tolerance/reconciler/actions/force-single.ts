@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { parse } from "yaml";
+import type { ForceSingleResult } from "@quorumkit/schema/internal/recovery.ts";
 import { bootstrapFromSnapshot } from "../../../backup/restore/build-etcd.ts";
 import { getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { recordRestore } from "../../../backup/restore/build.ts";
@@ -28,16 +29,9 @@ import { EtcdClient } from "../../../store/etcd/client.ts";
 import { allKeys } from "../../../store/etcd/convert.ts";
 import type { Store } from "../../../store/store.ts";
 import { ActionError } from "./cluster-calls.ts";
+import type { LocalNode } from "./local-node.ts";
 
-interface SurvivingData {
-  readonly revision: number;
-  readonly keys: number;
-}
-
-interface ForceSingleResult extends SurvivingData {
-  /** The location of the unmodified old data. */
-  readonly movedTo: string;
-}
+type SurvivingData = Omit<ForceSingleResult, "moved_to">;
 
 const stopTimeoutMilliseconds = 30_000;
 
@@ -48,10 +42,8 @@ const stopTimeoutMilliseconds = 30_000;
  * @throws BackupError if the node is running or the data cannot be built; ActionError with the reason. Nothing is
  *   changed on failure
  */
-export async function forceSingle(
-  config: NodeConfig,
-  { report, now }: { report: (text: string) => void; now: () => number },
-): Promise<ForceSingleResult> {
+export async function forceSingle(node: LocalNode): Promise<ForceSingleResult> {
+  const { config, report, now } = node;
   const own = await readLocalData(config.storage);
   if (own.kind !== "member" && own.kind !== "started") {
     throw new ActionError(
@@ -66,11 +58,11 @@ export async function forceSingle(
     // An interrupted run leaves its working copy behind, and this run may need the space.
     await finishSwitch(paths.dataDirectory);
     for (const path of await findLeftovers(paths)) await rm(path, { recursive: true, force: true });
-    const surviving = await buildNewCluster(config, plan, work, { report, now });
+    const surviving = await buildNewCluster(node, plan, work);
     const { note, replaced } = await planSwitch(paths, work, now());
     await switchData(paths.dataDirectory, note);
     report(`${plan.name} is now the only member`);
-    return { movedTo: replaced ?? paths.dataDirectory, ...surviving };
+    return { moved_to: replaced ?? paths.dataDirectory, ...surviving };
   } catch (error) {
     await discardWork(work);
     throw error;
@@ -80,12 +72,8 @@ export async function forceSingle(
 }
 
 /** Builds the new cluster's data next to the old data. */
-async function buildNewCluster(
-  config: NodeConfig,
-  plan: EtcdPlan,
-  work: WorkPaths,
-  { report, now }: { report: (text: string) => void; now: () => number },
-): Promise<SurvivingData> {
+async function buildNewCluster(node: LocalNode, plan: EtcdPlan, work: WorkPaths): Promise<SurvivingData> {
+  const { config, report, now } = node;
   const { path: program } = await locateEtcd(config.consensus.binary);
   const copy = join(work.directory, "copy");
   await mkdir(copy, { recursive: true, mode: 0o700 });

@@ -3,6 +3,7 @@ import { basename, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { countMembers } from "@quorumkit/schema/internal/implicit-values.ts";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import type { InspectResult } from "@quorumkit/schema/internal/recovery.ts";
 import { BackupError } from "../../../backup/errors.ts";
 import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { requireStopped } from "../../../backup/restore/guard.ts";
@@ -10,22 +11,13 @@ import { finishSwitch, planSwitch, scheduleSwitch, createWorkPaths } from "../..
 import { ForeignDataError } from "../../../cluster/data-ownership.ts";
 import { isNewlyRestored, type LocalData, readLocalData } from "../../../cluster/formation/records.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
-import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";
+import { readLogPosition } from "../../../etcd/log/position.ts";
 import { countLoggedVoters } from "../../../etcd/log/voters.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
-import { checkEtcd, type FileCheck } from "../state/local.ts";
 import { exists } from "../../../common/files.ts";
+import { type FileCheck, checkEtcdDatabase } from "../state/local.ts";
 
-export type MemberData =
-  /** No etcd data: the volume is new, or the member was removed from its cluster. */
-  | { state: "empty" }
-  | { state: "corrupted"; detail: string }
-  /** A single-member cluster that `force-single` or `restore-data` created, and that has not started yet. */
-  | { state: "recovered" }
-  /** `clusterId` is null if the member stopped before it recorded the ID. `unchecked` says why its database was not verified. */
-  | ({ state: "intact"; clusterId: string | null; unchecked?: string } & LogPosition);
-
-export async function inspectMemberData(config: NodeConfig): Promise<MemberData> {
+export async function inspectMemberData(config: NodeConfig): Promise<InspectResult> {
   const stopped = await finishSwitchIfStopped(getDataPaths(config));
   let own: LocalData;
   try {
@@ -40,10 +32,11 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
   const { corruption, ...unchecked } = stopped ? await checkFiles(config) : {};
   if (corruption !== undefined) return { state: "corrupted", detail: corruption };
   if (isNewlyRestored(own)) return { state: "recovered" };
-  const position = (await readLogPosition(logDirectory(config.storage))) ?? { term: 0, index: 0 };
+  const { term, index } = (await readLogPosition(logDirectory(config.storage))) ?? { term: 0, index: 0 };
   // The file has the ID in decimal, but the API reports it in hexadecimal.
   const clusterId = own.kind === "member" ? BigInt(own.member.clusterId).toString(16) : null;
-  return { state: "intact", clusterId, ...position, ...unchecked };
+  const partial = await hasPartialData(config);
+  return { state: "intact", cluster_id: clusterId, term, index, ...unchecked, ...(partial && { partial }) };
 }
 
 /**
@@ -91,10 +84,8 @@ async function finishSwitchIfStopped(paths: DataPaths): Promise<boolean> {
   return true;
 }
 
-async function checkFiles({ storage, consensus }: NodeConfig): Promise<FileCheck> {
-  const database = join(storage.dataDir, "etcd", "member", "snap", "db");
-  if (!(await exists(database))) return { corruption: `${database} is missing` };
-  const check = await checkEtcd(database, consensus.binary);
-  const corruption = check.corruption ?? (await checkLog(logDirectory(storage)));
+async function checkFiles(config: NodeConfig): Promise<FileCheck> {
+  const check = await checkEtcdDatabase(config);
+  const corruption = check.corruption ?? (await checkLog(logDirectory(config.storage)));
   return corruption === null ? check : { corruption };
 }

@@ -47,10 +47,7 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
   const [database, log] =
     running || own.kind === "removed" || !hasData
       ? [{}, null]
-      : await Promise.all([
-          checkEtcdDatabase(join(dataDir, "etcd", "member", "snap", "db"), config.consensus.binary),
-          checkLog(logDirectory(config.storage)),
-        ]);
+      : await Promise.all([checkEtcdDatabase(config), checkLog(logDirectory(config.storage))]);
   return { ...base, hasData, removed: own.kind === "removed", crashed, ...toFileFacts(database, log) };
 }
 
@@ -78,8 +75,9 @@ async function readDisk(directory: string): Promise<LocalFacts["disk"]> {
 
 const checkTimeoutMilliseconds = 120_000;
 
-async function checkEtcdDatabase(file: string, binary: string | undefined): Promise<FileCheck> {
-  return (await exists(file)) ? checkEtcd(file, binary) : { corruption: `${file} is missing` };
+export async function checkEtcdDatabase({ storage, consensus }: NodeConfig): Promise<FileCheck> {
+  const file = join(storage.dataDir, "etcd", "member", "snap", "db");
+  return (await exists(file)) ? checkEtcd(file, consensus.binary) : { corruption: `${file} is missing` };
 }
 
 /** Uses etcdutl, which is next to the etcd binary and reads every page and key. */
@@ -112,14 +110,9 @@ async function checkSqlite(file: string, config: NodeConfig): Promise<FileCheck>
     const copy = join(folder.path, "copy.sqlite");
     await copyFile(file, copy);
     if (await exists(`${file}-wal`)) await copyFile(`${file}-wal`, `${copy}-wal`);
-    const database = new DatabaseSync(copy);
-    try {
-      const row = database.prepare("PRAGMA integrity_check(1)").get();
-      const result = row?.["integrity_check"] ?? "ok";
-      return result === "ok" ? {} : { corruption: `${file} is corrupted: ${firstLine(String(result))}` };
-    } finally {
-      database.close();
-    }
+    using database = new DatabaseSync(copy);
+    const result = database.prepare("PRAGMA integrity_check(1)").get()?.["integrity_check"] ?? "ok";
+    return result === "ok" ? {} : describeFailure(file, true, String(result));
   } catch (error) {
     const { errstr, message } = error as { errstr?: string; message: string };
     // A full disk or a permission error does not mean that the file is corrupted.
