@@ -147,29 +147,20 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
       const { overrides } = deps.faultTolerance;
       const result = await switchFaultTolerance({ config, configFile, overrides }, enabled);
       const { nodeId } = deps.identity;
-      const now = { node_id: nodeId, enabled, checksum: config.checksum, generation: config.generation };
       const state = `${enabled ? "enabled" : "disabled"} on ${nodeId}`;
-      const scope = "Other nodes are not affected; send the request to each of them";
-      switch (result.outcome) {
-        case "written":
-          return {
-            ...now,
-            outcome: result.outcome,
-            file: result.file,
-            detail: `fault tolerance is ${state}. ${scope}`,
-          };
-        case "memory": {
-          const detail = `fault tolerance is ${state} until the next reload: ${result.detail}. To make this permanent, set fault_tolerance.enabled: ${String(enabled)} in the config file. ${scope}`;
-          return { ...now, outcome: result.outcome, file: null, detail };
-        }
-        case "unchanged":
-          return {
-            ...now,
-            outcome: result.outcome,
-            file: null,
-            detail: `fault tolerance was already ${state}. ${scope}`,
-          };
-      }
+      const effect =
+        result.outcome === "memory"
+          ? `is ${state} until the next reload: ${result.detail}. To make this permanent, set fault_tolerance.enabled: ${String(enabled)} in the config file`
+          : `${result.outcome === "written" ? "is" : "was already"} ${state}`;
+      return {
+        node_id: nodeId,
+        enabled,
+        outcome: result.outcome,
+        detail: `fault tolerance ${effect}. Other nodes are not affected; send the request to each of them`,
+        file: result.outcome === "written" ? result.file : null,
+        checksum: config.checksum,
+        generation: config.generation,
+      };
     },
   );
 }
@@ -180,48 +171,31 @@ function faultToleranceBody(
   holder: DisruptionRecord | null,
 ): z.input<typeof faultToleranceResponse> {
   const { settings, healing, monitors, adapter, retrier, overrides } = tolerance;
-  const { health } = healing;
+  const { health, running } = healing;
   const stats = monitors.tracker.stats();
-  const { running } = healing;
   const { stability } = adapter;
   return {
     node_id: nodeId,
     enabled: settings.enabled,
     overridden: overrides.enabled !== undefined,
-    features: { ...settings.features },
-    health:
-      health === null
-        ? null
-        : {
-            at: new Date(health.at).toISOString(),
-            score: health.score,
-            threshold: settings.healing.threshold,
-            checks: health.checks.map(({ name, score, overLimit, reason }) => ({
-              name,
-              score,
-              reason,
-              over_limit: overLimit,
-            })),
-          },
+    features: settings.features,
+    health: health && {
+      at: new Date(health.at).toISOString(),
+      score: health.score,
+      threshold: settings.healing.threshold,
+      checks: health.checks.map(({ overLimit, ...check }) => ({ ...check, over_limit: overLimit })),
+    },
     healing: {
       attempts: stats.healing.attempts,
       successes: stats.healing.successes,
       success_rate: monitors.tracker.successRate,
-      running:
-        running === null
-          ? null
-          : {
-              action: running.action.action,
-              reason: running.action.reason,
-              since: new Date(running.since).toISOString(),
-            },
-      latest: healing.results.map(({ at, action, target, strategy, outcome, reason, detail, milliseconds }) => ({
-        action,
-        target,
-        strategy,
-        outcome,
-        reason,
-        detail,
+      running: running && {
+        action: running.action.action,
+        reason: running.action.reason,
+        since: new Date(running.since).toISOString(),
+      },
+      latest: healing.results.map(({ at, milliseconds, ...result }) => ({
+        ...result,
         at: new Date(at).toISOString(),
         took_ms: milliseconds,
       })),
@@ -240,7 +214,7 @@ function faultToleranceBody(
     adaptation: {
       state: stability?.state ?? null,
       reason: stability?.reason ?? null,
-      options: [...adapter.list()],
+      options: adapter.list(),
     },
   };
 }

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { signalNames } from "../fault-tolerance/types.ts";
+import { detectorNames, signalNames } from "../fault-tolerance/types.ts";
 import { problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
@@ -21,7 +21,7 @@ const predictionResponse = z.object({
   predictions: z.array(
     z.object({
       signal: z.string(),
-      detector: z.enum(["statistical", "trend", "pattern"]),
+      detector: z.enum(detectorNames),
       confidence: z.number(),
       at: timestamp,
       expected_at: timestamp.nullable().describe("Null if the problem is already present"),
@@ -80,11 +80,8 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
         confirmed: view.confirmed,
         false_alarms: view.falseAlarms,
         missed: view.missed,
-        predictions: view.predictions.map(({ signal, detector, confidence, at, expectedAt, reason }) => ({
-          signal,
-          detector,
-          confidence,
-          reason,
+        predictions: view.predictions.map(({ at, expectedAt, ...prediction }) => ({
+          ...prediction,
           at: new Date(at).toISOString(),
           expected_at: toTimestamp(expectedAt),
         })),
@@ -114,12 +111,12 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
         to: toTimestamp(stats.to),
         requests_per_second: stats.requestsPerSecond,
         error_share: stats.errorShare,
-        latency_p50_ms: stats.latencyP50,
-        latency_p95_ms: stats.latencyP95,
+        latency_p50_ms: stats.latencyP50Milliseconds,
+        latency_p95_ms: stats.latencyP95Milliseconds,
         commits_per_second: stats.commitsPerSecond,
         cpu_share: stats.cpuShare,
         rss_bytes: stats.rssBytes,
-        event_loop_delay_ms: stats.loopDelay,
+        event_loop_delay_ms: stats.loopMeanDelayMilliseconds,
         healing: {
           attempts: stats.healing.attempts,
           successes: stats.healing.successes,
@@ -127,8 +124,8 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
           mean_seconds: stats.healing.meanSeconds,
         },
         prediction_accuracy: detection.view().accuracy,
-        degraded: [...stats.degraded],
-        baseline: { ...monitors.tracker.baseline },
+        degraded: stats.degraded,
+        baseline: monitors.tracker.baseline,
       };
     },
   );

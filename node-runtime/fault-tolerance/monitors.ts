@@ -18,7 +18,7 @@ function wantedGateways(shares: readonly number[], members: number): number {
 }
 
 interface RedundancyStatus {
-  /** `state` is the voters' copies of the state. `gateways` and `models` are reported by their own managers. */
+  /** `state` is the voters' copies of the state. Workloads report their own copies. */
   readonly component: "state";
   readonly copies: number;
   readonly wanted: number;
@@ -38,7 +38,7 @@ export function wantedCopies({ replicationFactor, defaultFactor, maxFactor }: Re
 }
 
 /**
- * Counts the copies of critical data. Models are tracked separately.
+ * Counts the copies of the state.
  * @param poll undefined on a single node, which has one copy
  */
 export function countCopies(

@@ -23,10 +23,10 @@ test("averages over the window and drops older points", () => {
   const { tracker, point, now } = setUp();
   point();
   point({ latencyP95Milliseconds: 40, requestsPerSecond: 300, errorShare: 0.1 });
-  tracker.recordHealing({ at: now(), target: "etcd", succeeded: true, seconds: 4 });
-  tracker.recordHealing({ at: now(), target: "etcd", succeeded: false, seconds: 9 });
-  const { points, latencyP95, errorShare, healing } = tracker.stats();
-  assert.deepEqual([points, latencyP95, errorShare], [2, 30, 0.075]);
+  tracker.recordHealing({ at: now(), succeeded: true, seconds: 4 });
+  tracker.recordHealing({ at: now(), succeeded: false, seconds: 9 });
+  const { points, latencyP95Milliseconds, errorShare, healing } = tracker.stats();
+  assert.deepEqual([points, latencyP95Milliseconds, errorShare], [2, 30, 0.075]);
   assert.deepEqual(healing, { attempts: 2, successes: 1, meanSeconds: 4 });
   assert.equal(tracker.successRate, 0.5);
   for (let count = 0; count < 120; count += 1) point();

@@ -2,34 +2,24 @@
 import type { LoadSample } from "../load/sampler.ts";
 import { weightedErrorRatio, mean } from "./detection/statistics.ts";
 
-/** One data point. A field is null if there was nothing to measure. */
-interface PerformancePoint {
-  /** Milliseconds since the epoch. */
-  readonly at: number;
-  readonly requestsPerSecond: number;
+/** The average of some load samples. A value is null if there was nothing to measure. */
+interface Averages {
+  readonly requestsPerSecond: number | null;
   readonly errorShare: number | null;
-  readonly latencyP50: number | null;
-  readonly latencyP95: number | null;
+  readonly latencyP50Milliseconds: number | null;
+  readonly latencyP95Milliseconds: number | null;
   readonly commitsPerSecond: number | null;
-  readonly cpuShare: number;
-  readonly rssBytes: number;
-  readonly loopDelay: number;
+  readonly cpuShare: number | null;
+  readonly rssBytes: number | null;
+  readonly loopMeanDelayMilliseconds: number | null;
 }
+
+type PerformancePoint = Averages & Pick<LoadSample, "at">;
 
 interface TrackedHealing {
   readonly at: number;
-  readonly target: string;
   readonly succeeded: boolean;
   readonly seconds: number;
-}
-
-/** Averages over the window; null if there was no measurement. */
-interface PerformanceStats extends Readonly<Record<Exclude<keyof PerformancePoint, "at">, number | null>> {
-  readonly points: number;
-  readonly from: number | null;
-  readonly to: number | null;
-  readonly healing: { readonly attempts: number; readonly successes: number; readonly meanSeconds: number | null };
-  readonly degraded: readonly string[];
 }
 
 const pointsPerWindow = 120;
@@ -42,14 +32,12 @@ const minBaselinePoints = 12;
 const weight = 0.05;
 
 /** A metric is degraded if it exceeds `times` its baseline and is more than `least` above it. */
-const limits = {
-  latency_p95_ms: { times: 2.5, least: 50 },
-  error_share: { times: 3, least: 0.05 },
-  event_loop_delay_ms: { times: 5, least: 200 },
-} as const;
-type TrackedMetric = keyof typeof limits;
-
-const trackedMetrics: readonly TrackedMetric[] = ["latency_p95_ms", "error_share", "event_loop_delay_ms"];
+const trackedMetrics = [
+  { name: "latency_p95_ms", field: "latencyP95Milliseconds", times: 2.5, least: 50 },
+  { name: "error_share", field: "errorShare", times: 3, least: 0.05 },
+  { name: "event_loop_delay_ms", field: "loopMeanDelayMilliseconds", times: 5, least: 200 },
+] as const;
+type TrackedMetric = (typeof trackedMetrics)[number]["name"];
 
 /** Returns the interval between points, in milliseconds. */
 export function pointInterval(windowMilliseconds: number): number {
@@ -76,7 +64,7 @@ export class PerformanceTracker {
     const fresh = samples.slice(known + 1);
     this.#latest = samples.at(-1);
     const oldest = now - windowMilliseconds;
-    if (fresh.length > 0) this.#points.push(toPoint(fresh));
+    if (fresh.length > 0) this.#points.push({ at: fresh.at(-1)?.at ?? 0, ...computeAverages(fresh) });
     this.#points = this.#points.filter(({ at }) => at > oldest);
     this.#healings = this.#healings.filter(({ at }) => at > oldest);
     return fresh.length > 0 ? this.#evaluate() : { newlyDegraded: [], recovered: false };
@@ -96,21 +84,15 @@ export class PerformanceTracker {
     return this.#degraded.size > 0;
   }
 
-  stats(): PerformanceStats {
+  /** Returns the averages over the window. */
+  stats() {
     const points = this.#points;
     const successes = this.#healings.filter(({ succeeded }) => succeeded);
     return {
       points: points.length,
       from: points[0]?.at ?? null,
       to: points.at(-1)?.at ?? null,
-      requestsPerSecond: mean(points.map((point) => point.requestsPerSecond)),
-      errorShare: weightedErrorRatio(points),
-      latencyP50: mean(points.map((point) => point.latencyP50)),
-      latencyP95: mean(points.map((point) => point.latencyP95)),
-      commitsPerSecond: mean(points.map((point) => point.commitsPerSecond)),
-      cpuShare: mean(points.map((point) => point.cpuShare)),
-      rssBytes: mean(points.map((point) => point.rssBytes)),
-      loopDelay: mean(points.map((point) => point.loopDelay)),
+      ...computeAverages(points),
       healing: {
         attempts: this.#healings.length,
         successes: successes.length,
@@ -126,7 +108,7 @@ export class PerformanceTracker {
   }
 
   restoreBaseline(values: Readonly<Record<string, number>>): void {
-    for (const name of trackedMetrics) {
+    for (const { name } of trackedMetrics) {
       const value = values[name];
       if (value !== undefined) this.#baseline.set(name, { value, points: minBaselinePoints });
     }
@@ -145,11 +127,10 @@ export class PerformanceTracker {
     const before = this.#degraded;
     const degraded = new Map<TrackedMetric, string>();
     const newlyDegraded: string[] = [];
-    for (const name of trackedMetrics) {
-      const now = mean(recent.map((point) => getMetric(point, name)));
+    for (const { name, field, times, least } of trackedMetrics) {
+      const now = mean(recent.map((point) => point[field]));
       if (now === null) continue;
       const baseline = this.#baseline.get(name);
-      const { times, least } = limits[name];
       const isDegraded =
         recent.length === recentPoints &&
         baseline !== undefined &&
@@ -160,7 +141,7 @@ export class PerformanceTracker {
         degraded.set(name, reason);
         if (!before.has(name)) newlyDegraded.push(reason);
       }
-      const latest = getMetric(recent.at(-1), name);
+      const latest = recent.at(-1)?.[field] ?? null;
       if (latest !== null) this.#learn(name, latest, isDegraded ? weight / 10 : weight);
     }
     this.#degraded = degraded;
@@ -174,24 +155,17 @@ export class PerformanceTracker {
   }
 }
 
-function getMetric(point: PerformancePoint | undefined, name: TrackedMetric): number | null {
-  if (point === undefined) return null;
-  if (name === "latency_p95_ms") return point.latencyP95;
-  return name === "error_share" ? point.errorShare : point.loopDelay;
-}
-
-function toPoint(samples: readonly LoadSample[]): PerformancePoint {
-  const average = (value: (sample: LoadSample) => number | null): number | null => mean(samples.map(value));
+function computeAverages(items: readonly Averages[]): Averages {
+  const average = (field: keyof Averages): number | null => mean(items.map((item) => item[field]));
   return {
-    at: samples.at(-1)?.at ?? 0,
-    requestsPerSecond: average((sample) => sample.requestsPerSecond) ?? 0,
-    errorShare: weightedErrorRatio(samples),
-    latencyP50: average((sample) => sample.latencyP50Milliseconds),
-    latencyP95: average((sample) => sample.latencyP95Milliseconds),
-    commitsPerSecond: average((sample) => sample.commitsPerSecond),
-    cpuShare: average((sample) => sample.cpuShare) ?? 0,
-    rssBytes: average((sample) => sample.rssBytes) ?? 0,
-    loopDelay: average((sample) => sample.loopMeanDelayMilliseconds) ?? 0,
+    requestsPerSecond: average("requestsPerSecond"),
+    errorShare: weightedErrorRatio(items),
+    latencyP50Milliseconds: average("latencyP50Milliseconds"),
+    latencyP95Milliseconds: average("latencyP95Milliseconds"),
+    commitsPerSecond: average("commitsPerSecond"),
+    cpuShare: average("cpuShare"),
+    rssBytes: average("rssBytes"),
+    loopMeanDelayMilliseconds: average("loopMeanDelayMilliseconds"),
   };
 }
 

@@ -1,7 +1,7 @@
 /** A periodic task that can be enabled, disabled and rescheduled at runtime. */
 import type { Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { Loop } from "../common/loop.ts";
+import { logFirstFailure, Loop } from "../common/loop.ts";
 import type { FaultToleranceSettings } from "./settings.ts";
 
 export interface Job {
@@ -56,9 +56,7 @@ export class PeriodicTask {
         if (!signal.aborted) await this.#job.run(signal);
         return this.#interval;
       },
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) this.#log.warn({ err: error }, `${this.#job.name} failed and will be retried`);
-      },
+      onError: logFirstFailure(this.#log, `${this.#job.name} failed and will be retried`),
       backoffMilliseconds: { first: 1_000, most: 30_000 },
     });
   }

@@ -76,7 +76,7 @@ export class Reporter {
     const seconds = milliseconds / 1_000;
     this.#counts.healingAttempts += 1;
     this.#metrics.healingLatency.observe({ target }, seconds);
-    if (settings().features.performance_tracking) this.#tracker.recordHealing({ at, target, succeeded, seconds });
+    if (settings().features.performance_tracking) this.#tracker.recordHealing({ at, succeeded, seconds });
     const fields = { action, target, strategy, because: reason, took_ms: milliseconds };
     if (succeeded) log.info(fields, `Healing attempt completed: ${detail}`);
     else log.warn(fields, `Healing attempt failed: ${detail}`);

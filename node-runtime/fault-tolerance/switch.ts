@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import type { Change, NodeConfig } from "@quorumkit/schema";
 import type { replaceFile } from "../common/files.ts";
 import { readConfigFile } from "../config/file.ts";
-import type { ConfigOverlay, LiveConfig, ReloadResult } from "../config/live-config.ts";
+import type { ConfigOverlay, LiveConfig } from "../config/live-config.ts";
 import { type ConfigFiles, mergeLayer, toFileList, readConfigLayers } from "../config/load.ts";
 import { requireConfig } from "../config/problems.ts";
 import { writeDocument } from "../config/reset.ts";
@@ -66,7 +66,7 @@ export class Overrides implements ConfigOverlay {
 
 /** With `memory`, the change lasts until the next reload, and `detail` gives the reason. */
 type SwitchResult =
-  | { readonly outcome: "written"; readonly file: string; readonly reload: ReloadResult }
+  | { readonly outcome: "written"; readonly file: string }
   | { readonly outcome: "memory"; readonly detail: string }
   | { readonly outcome: "unchanged" };
 
@@ -118,7 +118,7 @@ export async function switchFaultTolerance(
     return inMemory(`${basename(file)} cannot be written (${code ?? ""})`);
   }
   const reload = await config.reload();
-  if (reload.outcome === "applied" || reload.outcome === "unchanged") return { outcome: "written", file, reload };
+  if (reload.outcome === "applied" || reload.outcome === "unchanged") return { outcome: "written", file };
   return inMemory(`the config file was written, but the reload was rejected: ${reload.message}`);
 }
 

@@ -26,7 +26,7 @@ export async function openLocalNode({ config: files }: CommonOptions, output: Ou
   const close = (): void => {
     asker.close();
   };
-  return { config, files, asker, report, now: Date.now, program, [Symbol.dispose]: close };
+  return { config, files, asker, report, program, [Symbol.dispose]: close };
 }
 
 /** Formats a heading and the numbered steps that the operator must take. */

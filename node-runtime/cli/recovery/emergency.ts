@@ -138,7 +138,7 @@ async function resolveSplitBrain(
     : `${id} is partitioned from ${majority.join(", ")}. This restarts it, so that it rejoins with its data.`;
   await confirm(description, options, output);
   await stopLocal(node);
-  const movedTo = sides.clusters ? await moveDataAside(node.config, node.now()) : undefined;
+  const movedTo = sides.clusters ? await moveDataAside(node.config, Date.now()) : undefined;
   const state = await startLocal(node);
   const text = `${id} has rejoined ${majority.join(", ")}${movedTo === undefined ? "" : `; its old data is in ${movedTo}`}`;
   printResult(output, { ...document, changed: true, moved_to: movedTo ?? null, state }, text);

@@ -16,11 +16,11 @@ export async function inspectCommand(options: CommonOptions, output: Output): Pr
 /** @throws ConfigError, CommandError */
 export async function resetCommand(options: CommonOptions, output: Output): Promise<void> {
   using node = await openLocalNode(options, output);
-  const { config, now } = node;
+  const { config } = node;
   requireCluster(config);
   const { id } = config.node;
   await confirm(`At its next start, ${id} moves its data aside and starts empty.`, options, output);
-  const movedTo = await scheduleReset(config, now());
+  const movedTo = await scheduleReset(config, Date.now());
   const text = movedTo === null ? `${id} has no data.` : `Restart ${id}. Its old data will be in ${movedTo}.`;
   const result: ResetResult = { moved_to: movedTo };
   printResult(output, { ok: true, node_id: id, ...result }, text);

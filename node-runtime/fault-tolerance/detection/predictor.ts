@@ -30,15 +30,15 @@ class SignalTrack {
   readonly signal: SignalName;
   /** Null until it is learned. Restoring it after a restart avoids relearning. */
   baseline: number | null = null;
+  /** In seconds. */
+  window: number;
   #points: Point[] = [];
-  #window: number;
   #breach: { latest: number } | undefined;
   #alarm: Alarm | undefined;
 
-  /** @param window in seconds */
   constructor(signal: SignalName, window: number) {
     this.signal = signal;
-    this.#window = window;
+    this.window = window;
   }
 
   get isBreached(): boolean {
@@ -47,10 +47,6 @@ class SignalTrack {
 
   get limit(): number {
     return getLimit(this.signal, this.baseline);
-  }
-
-  resize(window: number): void {
-    this.#window = window;
   }
 
   /** Adds a point. Ignores points whose time does not increase. */
@@ -66,13 +62,13 @@ class SignalTrack {
       return began ? this.#resolveAlarm(time) : undefined;
     }
     // A breach that recurs soon counts as the same breach.
-    if (this.#breach !== undefined && time - this.#breach.latest > this.#window / 4) this.#breach = undefined;
+    if (this.#breach !== undefined && time - this.#breach.latest > this.window / 4) this.#breach = undefined;
     if (this.#breach === undefined) this.#learn(level);
     return undefined;
   }
 
   series(): Series {
-    return { signal: this.signal, points: this.#points, limit: this.limit, window: this.#window };
+    return { signal: this.signal, points: this.#points, limit: this.limit, window: this.window };
   }
 
   /**
@@ -89,7 +85,7 @@ class SignalTrack {
   expire(time: number): PredictionOutcome | undefined {
     this.#prune(time);
     const alarm = this.#alarm;
-    if (alarm === undefined || time - alarm.raised <= this.#window) return undefined;
+    if (alarm === undefined || time - alarm.raised <= this.window) return undefined;
     this.#alarm = undefined;
     return { kind: "false-alarm", signal: this.signal, detector: alarm.detector, leadSeconds: null };
   }
@@ -114,7 +110,7 @@ class SignalTrack {
   }
 
   #prune(time: number): void {
-    const oldest = time - this.#window;
+    const oldest = time - this.window;
     const first = this.#points.findIndex((point) => point.time >= oldest);
     if (first === -1) this.#points = [];
     else if (first > 0) this.#points.splice(0, first);
@@ -160,7 +156,7 @@ export class Predictor {
 
   update(settings: PredictorSettings): void {
     this.#settings = settings;
-    for (const track of this.#tracks.values()) track.resize(settings.windowMilliseconds / 1000);
+    for (const track of this.#tracks.values()) track.window = settings.windowMilliseconds / 1000;
   }
 
   baselines(): Baselines {
@@ -170,8 +166,8 @@ export class Predictor {
   }
 
   /** Returns a signal's effective limit, which may depend on its baseline. */
-  limit(signal: SignalName): number {
-    return this.#track(signal).limit;
+  limit(signal: SignalName): number | undefined {
+    return this.#tracks.get(signal)?.limit;
   }
 
   /**
@@ -215,7 +211,7 @@ export class Predictor {
 
   /** Excludes a signal's alarm from evaluation after a remediation. */
   withdraw(signal: SignalName): void {
-    this.#track(signal).withdraw();
+    this.#tracks.get(signal)?.withdraw();
   }
 
   *#findings(track: SignalTrack): Generator<readonly [DetectorName, DetectorFinding]> {
@@ -231,12 +227,6 @@ export class Predictor {
       ["pattern", patterns ? detectPattern(series) : undefined],
     ];
     for (const [detector, finding] of found) if (finding !== undefined) yield [detector, finding];
-  }
-
-  #track(signal: SignalName): SignalTrack {
-    const track = this.#tracks.get(signal);
-    if (track === undefined) throw new RangeError(`signal must be one of ${signalNames.join(", ")}, got ${signal}`);
-    return track;
   }
 }
 

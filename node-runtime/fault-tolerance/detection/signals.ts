@@ -189,7 +189,6 @@ export class SignalCollector {
   readonly #onSample: (sample: TimedSample) => void;
   #reader: SignalReader | undefined;
   #samples: RingBuffer<TimedSample> | undefined;
-  #latest: TimedSample | null = null;
   #window = 0;
   #interval = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -208,7 +207,7 @@ export class SignalCollector {
 
   /** Null before the first sample and while disabled. */
   get latest(): TimedSample | null {
-    return this.#latest;
+    return this.samples().at(-1) ?? null;
   }
 
   /** Returns the samples in the window, oldest first. */
@@ -227,7 +226,6 @@ export class SignalCollector {
     if (!enabled) {
       this.#reader = undefined;
       this.#samples = undefined;
-      this.#latest = null;
       return;
     }
     const kept = this.samples();
@@ -257,7 +255,6 @@ export class SignalCollector {
     // The collector may have been disabled in the meantime.
     if (sample === undefined || reader !== this.#reader) return;
     this.#samples?.push(sample);
-    this.#latest = sample;
     this.#onSample(sample);
   }
 }

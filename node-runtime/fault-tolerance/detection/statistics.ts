@@ -64,12 +64,12 @@ export function withoutSpikes(points: readonly Point[]): Point[] {
 
 /** Returns the error ratio weighted by request rate, or null if there were no requests. */
 export function weightedErrorRatio(
-  items: readonly { requestsPerSecond: number; errorShare: number | null }[],
+  items: readonly { requestsPerSecond: number | null; errorShare: number | null }[],
 ): number | null {
-  const withTraffic = items.filter(({ errorShare, requestsPerSecond }) => errorShare !== null && requestsPerSecond > 0);
-  const total = withTraffic.reduce((sum, { requestsPerSecond }) => sum + requestsPerSecond, 0);
+  const rates = items.map(({ errorShare, requestsPerSecond }) => (errorShare === null ? 0 : (requestsPerSecond ?? 0)));
+  const total = rates.reduce((sum, rate) => sum + rate, 0);
   if (total === 0) return null;
-  return withTraffic.reduce((sum, item) => sum + (item.errorShare ?? 0) * item.requestsPerSecond, 0) / total;
+  return items.reduce((sum, item) => sum + (item.errorShare ?? 0) * (item.requestsPerSecond ?? 0), 0) / total;
 }
 
 /** Ignores nulls. Returns null if there are no values. */

@@ -63,7 +63,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   #diagnosis: Diagnosis | undefined;
 
   constructor(options: SessionOptions) {
-    super(options.now);
+    super(Date.now);
     this.#options = options;
     this.#journalPath = journalPath(options.config);
   }
@@ -102,7 +102,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   protected async admit(step: ActionStep): Promise<AdmittedAction> {
     const { finding, action, reason } = step;
     const journal = await readJournal(this.#journalPath);
-    const attempt = { node: getAttemptSubject(action, finding), kind: action, at: this.#options.now() };
+    const attempt = { node: getAttemptSubject(action, finding), kind: action, at: Date.now() };
     await writeJournal(this.#journalPath, {
       ...journal,
       attempts: [...journal.attempts.slice(-keptAttempts), attempt],
@@ -112,12 +112,11 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   }
 
   protected record({ finding, action }: ActionStep, { status, detail }: ActionOutcome): Promise<void> {
-    return this.#send([createRecoveryEvent(finding, { action, outcome: status, detail, at: this.#options.now() })]);
+    return this.#send([createRecoveryEvent(finding, { action, outcome: status, detail, at: Date.now() })]);
   }
 
   #isRecent({ at }: RecoveryAttempt): boolean {
-    const { config, now } = this.#options;
-    return now() - at < parseDuration(config.recovery.restartCooldown);
+    return Date.now() - at < parseDuration(this.#options.config.recovery.restartCooldown);
   }
 
   /** Writes one event when a finding appears, and one when it is resolved. */

@@ -43,7 +43,7 @@ const stopTimeoutMilliseconds = 30_000;
  *   changed on failure
  */
 export async function forceSingle(node: LocalNode): Promise<ForceSingleResult> {
-  const { config, report, now } = node;
+  const { config, report } = node;
   const own = await readLocalData(config.storage);
   if (own.kind !== "member" && own.kind !== "started") {
     throw new ActionError(
@@ -59,7 +59,7 @@ export async function forceSingle(node: LocalNode): Promise<ForceSingleResult> {
     await finishSwitch(paths.dataDirectory);
     for (const path of await findLeftovers(paths)) await rm(path, { recursive: true, force: true });
     const surviving = await buildNewCluster(node, plan, work);
-    const { note, replaced } = await planSwitch(paths, work, now());
+    const { note, replaced } = await planSwitch(paths, work, Date.now());
     await switchData(paths.dataDirectory, note);
     report(`${plan.name} is now the only member`);
     return { moved_to: replaced ?? paths.dataDirectory, ...surviving };
@@ -73,7 +73,7 @@ export async function forceSingle(node: LocalNode): Promise<ForceSingleResult> {
 
 /** Builds the new cluster's data next to the old data. */
 async function buildNewCluster(node: LocalNode, plan: EtcdPlan, work: WorkPaths): Promise<SurvivingData> {
-  const { config, report, now } = node;
+  const { config, report } = node;
   const { path: program } = await locateEtcd(config.consensus.binary);
   const copy = join(work.directory, "copy");
   await mkdir(copy, { recursive: true, mode: 0o700 });
@@ -84,7 +84,8 @@ async function buildNewCluster(node: LocalNode, plan: EtcdPlan, work: WorkPaths)
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
   const surviving = await runForceNewCluster(planForCopy(plan, copy), { program, folder: copy, snapshot, limit });
   report(`${plan.name} has ${surviving.keys} keys at revision ${surviving.revision}`);
-  const fill = (store: Store): Promise<void> => recordRestore(store, createForceSingleEvent(config, surviving, now()));
+  const fill = (store: Store): Promise<void> =>
+    recordRestore(store, createForceSingleEvent(config, surviving, Date.now()));
   await bootstrapFromSnapshot({ config, ...work, snapshot, raiseRevision: revisionGap, fill, signal: undefined });
   await rm(copy, { recursive: true });
   return surviving;

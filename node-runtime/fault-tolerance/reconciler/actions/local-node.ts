@@ -26,7 +26,6 @@ export interface LocalNode {
   /** The command that starts a node, up to but excluding `start`. */
   program: readonly string[];
   report: (text: string) => void;
-  now: () => number;
 }
 
 /** Extra time for a stopping node beyond its drain_timeout. */
@@ -150,7 +149,7 @@ export async function replaceLocalData(
   node: LocalNode,
   { start = true }: { start?: boolean } = {},
 ): Promise<{ movedTo: string | undefined; state: "ready" | "waiting" | "stopped" }> {
-  const { config, report, now } = node;
+  const { config, report } = node;
   const { id } = config.node;
   if (start) await requirePrograms(config);
   const wasMember = await removeNode(node, id);
@@ -160,7 +159,7 @@ export async function replaceLocalData(
       : `${id} is not a member of the cluster: nothing to remove`,
   );
   await stopLocal(node);
-  const movedTo = await moveDataAside(config, now());
+  const movedTo = await moveDataAside(config, Date.now());
   report(movedTo === undefined ? `${id} has no data to move aside` : `moved the data of ${id} to ${movedTo}`);
   if (!start) return { movedTo, state: "stopped" };
   const state = await startLocal(node);

@@ -1,7 +1,7 @@
 /** Monitors conditions inside the node, by running the diagnosis of `recover` on the leader's latest member poll. */
 import type { Logger } from "pino";
 import { nodeMetrics } from "@quorumkit/schema";
-import { Loop } from "../../../common/loop.ts";
+import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import type { FaultToleranceSources } from "../../types.ts";
 import { buildClusterFacts } from "../state/poll-facts.ts";
 import { conditionNames, nameFinding } from "./conditions.ts";
@@ -34,15 +34,12 @@ export class ConditionMonitor {
   }
 
   start(): void {
-    const { log } = this.#options;
     this.#loop = new Loop({
       round: async () => {
         await this.round();
         return intervalMilliseconds;
       },
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) log.warn({ err: error }, "cannot check the recovery conditions");
-      },
+      onError: logFirstFailure(this.#options.log, "cannot check the recovery conditions"),
     });
   }
 
