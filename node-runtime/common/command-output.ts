@@ -100,7 +100,7 @@ export class CommandError extends Error {
   readonly exitCode: number;
   readonly document: Readonly<Record<string, unknown>>;
 
-  constructor(message: string, code: number, document: Readonly<Record<string, unknown>> = {}) {
+  constructor(message: string, code: number = exitCode.failure, document: Readonly<Record<string, unknown>> = {}) {
     super(message);
     this.exitCode = code;
     this.document = document;

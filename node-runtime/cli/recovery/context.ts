@@ -51,7 +51,7 @@ export async function confirm(description: string, { yes = false }: CommonOption
   output.err(description);
   using prompt = createInterface({ input: process.stdin, output: process.stderr });
   if ((await prompt.question("Type yes to continue: ")).trim() === "yes") return;
-  throw new CommandError("nothing was changed", exitCode.failure);
+  throw new CommandError("nothing was changed");
 }
 
 /** @throws CommandError that lists the known nodes */
@@ -75,5 +75,5 @@ export function requireCluster(config: NodeConfig): void {
     config.cluster.peers.length === 0
       ? `${config.node.id} ${withoutPeers}`
       : `${config.node.id} is not a member with a managed etcd: run this command on a member`;
-  throw new CommandError(detail, exitCode.failure);
+  throw new CommandError(detail);
 }

@@ -83,7 +83,6 @@ async function requireDown({ asker, config: { node } }: LocalNode): Promise<void
   if (outcome.kind !== "response" || outcome.body["node_id"] !== node.id) return;
   throw new CommandError(
     `${node.id} is running, but its process was not found, so it was not stopped. Pass the --config files that it was started with`,
-    exitCode.failure,
   );
 }
 
@@ -102,7 +101,7 @@ export async function splitBrainCommand(options: CommonOptions, output: Output):
     const unknown = listUnknownSides(facts).join(", ");
     if (unknown !== "") {
       const problem = `a split brain cannot be ruled out, because the cluster of ${unknown} is unknown. Nothing was changed:`;
-      throw new CommandError([problem, ...lines].join("\n"), exitCode.failure);
+      throw new CommandError([problem, ...lines].join("\n"));
     }
     printResult(output, { ok: true, split: false, changed: false }, ["no split brain detected:", ...lines].join("\n"));
     return;
@@ -123,7 +122,6 @@ async function resolveSplitBrain(
     throw new CommandError(
       `no side has a majority of the nodes (${sides.all.map((side) => side.join(", ")).join(" | ")}): you must choose which side to keep. ` +
         "On each host of the other side, run quorumkit-node recover replace --node <its id> --force --yes",
-      exitCode.failure,
     );
   }
   const document = { ok: true, split: true, majority, minority };
@@ -173,7 +171,6 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
     throw new CommandError(
       `${config.node.id} has only a part of the data, because replication_factor is below the number of members. Nothing was changed. ` +
         "Restore a backup (docs/runbooks/procedures/complete-loss.md), or accept the loss of the rest with --accept-partial-data",
-      exitCode.failure,
     );
   }
   if (options.start) await requirePrograms(config);
@@ -213,7 +210,6 @@ function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleO
     throw new CommandError(
       `the cluster has a quorum: ${led.nodeId} reports ${led.leader ?? "a member"} as the leader. Recovery would only lose data; ` +
         "replace lost members with quorumkit-node recover replace --node <id>",
-      exitCode.failure,
     );
   }
   const others = runningNodes(facts).filter(({ nodeId, gateway }) => nodeId !== facts.self && !gateway);
@@ -222,7 +218,6 @@ function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleO
     throw new CommandError(
       `other members are still running (${names}): bring the rest back with their data, and the quorum returns automatically. ` +
         `To abandon the running members, stop them first, or override this check with --force --cluster ${name}`,
-      exitCode.failure,
     );
   }
 }

@@ -71,7 +71,7 @@ function report(result: RecoveryResult, act: boolean, output: Output): void {
   // With --json, the error carries the document.
   if (output.json && failed) throw new CommandError(found, exitCode.failure, toRecoveryDocument(result));
   printResult(output, { ok: true, ...toRecoveryDocument(result) }, formatResult(result, act, output));
-  if (failed) throw new CommandError(found, exitCode.failure);
+  if (failed) throw new CommandError(found);
 }
 
 /** The values of `contact` in the JSON output, which scripts depend on. */

@@ -11,7 +11,7 @@ import {
   isResponding,
   runningNodes,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { CommandError, exitCode, type Output, printResult } from "../../common/command-output.ts";
+import { CommandError, type Output, printResult } from "../../common/command-output.ts";
 import { observeUntil } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { type CommonOptions, confirm, requireCluster, requireNode, formatNextSteps, openLocalNode } from "./context.ts";
 
@@ -45,7 +45,7 @@ export async function replaceCommand(
   if (problem === undefined && !options.force) {
     const state = describeNodeState(options.node, facts);
     if (!isLocal && !isResponding(facts, options.node)) {
-      throw new CommandError(`${state}. To check its data, run this command on its host`, exitCode.failure);
+      throw new CommandError(`${state}. To check its data, run this command on its host`);
     }
     const text = `${state}: there is nothing to replace. Use --force to replace it anyway`;
     printResult(output, { ok: true, changed: false, node_id: options.node, detail: state }, text);
@@ -116,5 +116,5 @@ function requireRemainingQuorum(nodeId: string, facts: ClusterFacts): void {
     problems.length === 0
       ? ". Run this command again when the cluster is healthy"
       : ` (${problems.join("; ")}). Bring the other members back first. If they are permanently lost, use quorumkit-node recover force-single`;
-  throw new CommandError(`cannot replace ${nodeId} now: without it, ${reason}${advice}`, exitCode.failure);
+  throw new CommandError(`cannot replace ${nodeId} now: without it, ${reason}${advice}`);
 }
