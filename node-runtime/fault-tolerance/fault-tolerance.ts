@@ -8,7 +8,7 @@ import { Detection, detectionSettings, getDetectionSources } from "./detection/d
 import { SelfHealing } from "./reconciler/self-healing.ts";
 import { FactsReader, isLoopSlow } from "./reconciler/state/health-facts.ts";
 import { CheckpointFile } from "./learning.ts";
-import { PeriodicTask } from "./periodic-task.ts";
+import { JobRunner } from "./job-runner.ts";
 import { faultToleranceSettings, type FaultToleranceSettings } from "./settings.ts";
 import { Overrides } from "./switch.ts";
 import type { FaultToleranceSources, FaultToleranceContext } from "./types.ts";
@@ -28,7 +28,7 @@ export class FaultTolerance {
   readonly #context: FaultToleranceContext;
   readonly #reporter: Reporter;
   readonly #checkpoint: CheckpointFile;
-  readonly #tasks: readonly PeriodicTask[];
+  readonly #runners: readonly JobRunner[];
   #settings: FaultToleranceSettings;
   /** The cluster's count at the previous adaptation round. */
   #nodeFailures = 0;
@@ -61,7 +61,7 @@ export class FaultTolerance {
     this.adapter = new ConfigAdapter({ ...context, reporter, overrides: this.overrides });
 
     registerGauges(context, this);
-    this.#tasks = listJobs(this).map((job) => new PeriodicTask(job, log));
+    this.#runners = listJobs(this).map((job) => new JobRunner(job, log));
   }
 
   get settings(): FaultToleranceSettings {
@@ -91,7 +91,7 @@ export class FaultTolerance {
   async stop(): Promise<void> {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
-    await Promise.all([this.healing.stop(), ...this.#tasks.map((task) => task.close())]);
+    await Promise.all([this.healing.stop(), ...this.#runners.map((runner) => runner.close())]);
     if (this.#settings.enabled) {
       await this.saveCheckpoint().catch((error: unknown) => {
         this.#context.log.warn({ err: error }, "cannot save the learned fault tolerance state");
@@ -143,7 +143,7 @@ export class FaultTolerance {
       this.#reporter.clearConfidence();
     }
 
-    for (const task of this.#tasks) task.update(this.#settings, changes);
+    for (const runner of this.#runners) runner.update(this.#settings, changes);
     if (features.self_healing) this.healing.start();
     else void this.healing.stop();
 

@@ -1,6 +1,6 @@
 /** The periodic jobs of fault tolerance, and the settings that schedule them. */
 import type { FaultTolerance } from "./fault-tolerance.ts";
-import type { Job } from "./periodic-task.ts";
+import type { Job } from "./job-runner.ts";
 import { pointInterval } from "./performance.ts";
 
 export function listJobs(faultTolerance: FaultTolerance): Job[] {

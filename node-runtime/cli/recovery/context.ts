@@ -19,14 +19,14 @@ export async function openLocalNode({ config: files }: CommonOptions, output: Ou
   await useDeployedPrograms(files);
   // The running program is also the one that starts the node.
   const program = [process.execPath, realpathSync(process.argv[1] ?? "")];
-  const asker = await NodeApiClient.forCluster(config);
+  const client = await NodeApiClient.forCluster(config);
   const report = (text: string): void => {
     output.err(text);
   };
   const close = (): void => {
-    asker.close();
+    client.close();
   };
-  return { config, files, asker, report, program, [Symbol.dispose]: close };
+  return { config, files, client, report, program, [Symbol.dispose]: close };
 }
 
 /** Formats a heading and the numbered steps that the operator must take. */

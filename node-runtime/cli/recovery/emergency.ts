@@ -78,8 +78,8 @@ export async function restartCommand(options: RestartOptions, output: Output): P
 }
 
 /** A node that runs with different config files, or in another container, is not found among the processes. */
-async function requireDown({ asker, config: { node } }: LocalNode): Promise<void> {
-  const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
+async function requireDown({ client, config: { node } }: LocalNode): Promise<void> {
+  const outcome = await client.request(client.self, { path: "/api/v1/ready" });
   if (outcome.kind !== "response" || outcome.body["node_id"] !== node.id) return;
   throw new CommandError(
     `${node.id} is running, but its process was not found, so it was not stopped. Pass the --config files that it was started with`,
@@ -90,7 +90,7 @@ async function requireDown({ asker, config: { node } }: LocalNode): Promise<void
 export async function splitBrainCommand(options: CommonOptions, output: Output): Promise<void> {
   using node = await openLocalNode(options, output);
   requireCluster(node.config);
-  const facts = await gatherCluster(node.asker, node.config, node.files);
+  const facts = await gatherCluster(node.client, node.config, node.files);
   const sides = findSides(facts);
   const lines = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
     contact.state === "up"

@@ -44,10 +44,10 @@ interface PhiOptions {
   expectedMilliseconds: number;
 }
 
-const remembered = 100;
+const maxIntervals = 100;
 
 /** The minimum spread as a fraction of the mean, so that one late heartbeat does not make a regular node suspect. */
-const leastSpread = 0.2;
+const minSpreadRatio = 0.2;
 
 /** Beyond this, the probability is too small for a double. */
 const maxPhi = 300;
@@ -67,7 +67,7 @@ export class PhiAccrual {
   heartbeat(time: number): void {
     if (time <= this.#latest) return;
     this.#intervals.push(time - this.#latest);
-    if (this.#intervals.length > remembered) this.#intervals.shift();
+    if (this.#intervals.length > maxIntervals) this.#intervals.shift();
     this.#latest = time;
   }
 
@@ -89,7 +89,7 @@ export class PhiAccrual {
     const average = seen.reduce((sum, value) => sum + value, 0) / seen.length;
     const variance = seen.reduce((sum, value) => sum + (value - average) ** 2, 0) / seen.length;
     const mean = Math.max(average, expected);
-    return { mean, spread: Math.max(Math.sqrt(variance), mean * leastSpread) };
+    return { mean, spread: Math.max(Math.sqrt(variance), mean * minSpreadRatio) };
   }
 }
 

@@ -53,7 +53,7 @@ const executors: Readonly<Record<RecoveryAction, (node: LocalNode, step: ActionS
     return startLocal(node, "waiting");
   },
   "replace-data": (node) => replaceLocalData(node),
-  "move-leadership": ({ asker }, { successor }) => moveLeadership(asker, successor),
+  "move-leadership": ({ client }, { successor }) => moveLeadership(client, successor),
   "free-space": ({ config, report }) => freeEngineSpace(config, report),
 };
 
@@ -152,13 +152,13 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
 
   /** Sends events to any node. If none accepts them, they wait in the journal. */
   async #send(events: readonly RecoveryEvent[], facts?: ClusterFacts): Promise<void> {
-    const { asker } = this.#options;
+    const { client } = this.#options;
     const journal = await readJournal(this.#journalPath);
     const waiting = [...journal.unsent, ...events];
     if (waiting.length === 0) return;
     const up = facts === undefined ? undefined : new Set(respondingNodes(facts).map(({ url }) => url));
-    const targets = asker.targets.filter(({ url, gateway }) => !gateway && (up?.has(url) ?? true));
-    const sent = await requestAny(asker, targets, {
+    const targets = client.targets.filter(({ url, gateway }) => !gateway && (up?.has(url) ?? true));
+    const sent = await requestAny(client, targets, {
       method: "POST",
       path: "/api/v1/cluster/recovery-events",
       body: { events: waiting },

@@ -73,7 +73,7 @@ function tinyStore(): BudgetStore & { value: string | null } {
 }
 
 interface Options {
-  calls?: MemberStatusPoll[];
+  polls?: MemberStatusPoll[];
   run?: () => Promise<string>;
   store?: BudgetStore | null;
   recoveryTimeout?: number;
@@ -83,7 +83,7 @@ interface Options {
 }
 
 function setUp({
-  calls = [createPoll(true, true, true)],
+  polls = [createPoll(true, true, true)],
   run = () => Promise.resolve("done"),
   ...options
 }: Options = {}) {
@@ -112,7 +112,7 @@ function setUp({
     budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
     cluster: () => ({
       pollMembers: () =>
-        Promise.resolve(calls.length > 1 ? (calls.shift() as MemberStatusPoll) : (calls[0] as MemberStatusPoll)),
+        Promise.resolve(polls.length > 1 ? (polls.shift() as MemberStatusPoll) : (polls[0] as MemberStatusPoll)),
     }),
     store: () => store,
     engine: () => undefined,
@@ -151,11 +151,11 @@ test("a disruption needs the budget, which stays unavailable for a while afterwa
 });
 
 test("a member that the quorum needs is not disrupted, even if another one fails after the first poll", async () => {
-  const before = setUp({ calls: [createPoll(true, true, false)] });
+  const before = setUp({ polls: [createPoll(true, true, false)] });
   await before.round();
   assert.match(before.refused.join(), /^quorum: without node-1/);
   const store = tinyStore();
-  const after = setUp({ store, calls: [createPoll(true, true, true), createPoll(true, false, true)] });
+  const after = setUp({ store, polls: [createPoll(true, true, true), createPoll(true, false, true)] });
   await after.round();
   assert.match(after.refused.join(), /^quorum: without node-1/);
   assert.match(store.value ?? "", /"resting"/, "the budget was released");
@@ -166,16 +166,16 @@ test("an etcd that responds again is not restarted", async () => {
   const back = createPoll(true, true, true);
   const [own, ...others] = back.reports;
   assert.ok(own !== undefined);
-  const { round, done, refused } = setUp({ calls: [{ ...back, reports: [{ ...own, reachable: true }, ...others] }] });
+  const { round, done, refused } = setUp({ polls: [{ ...back, reports: [{ ...own, reachable: true }, ...others] }] });
   await round();
   assert.deepEqual([done, refused], [[], ["cooldown: its etcd is responding again"]]);
 });
 
 test("a single member is disrupted only if it is unhealthy", async () => {
-  const down = setUp({ calls: [createPoll(false)], store: null });
+  const down = setUp({ polls: [createPoll(false)], store: null });
   await down.round();
   assert.equal(down.results[0]?.outcome, "succeeded");
-  const up = setUp({ calls: [createPoll(true)] });
+  const up = setUp({ polls: [createPoll(true)] });
   await up.round(0, needsDefragmentation);
   assert.match(up.refused.join(), /^quorum/);
   assert.deepEqual(up.done, []);
@@ -221,7 +221,7 @@ test("attempts and successes are counted by target, from the first failure on", 
 });
 
 test("attempts on one target are healing_interval apart, and their outcomes are learned", async () => {
-  const { healing, round, done } = setUp({ calls: [createPoll(false)], run: () => Promise.reject(new Error("no")) });
+  const { healing, round, done } = setUp({ polls: [createPoll(false)], run: () => Promise.reject(new Error("no")) });
   await round(0);
   await round(59_000);
   assert.equal(done.length, 1);

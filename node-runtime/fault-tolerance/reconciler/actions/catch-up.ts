@@ -14,7 +14,7 @@ import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
 import { ActionError, MemberDrainingError, NotAMemberError, requestAny } from "./cluster-calls.ts";
 import type { LocalNode } from "./local-node.ts";
 
-type Caller = Pick<LocalNode, "asker" | "report">;
+type Caller = Pick<LocalNode, "client" | "report">;
 
 interface MemberCopies {
   id: string;
@@ -30,13 +30,13 @@ const reportMilliseconds = 5_000;
  * @throws ActionError
  */
 export async function removeNode(caller: Caller, nodeId: string): Promise<boolean> {
-  const others = caller.asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
+  const others = caller.client.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
   const request = { method: "POST", path: "/api/v1/cluster/remove-node", body: { node_id: nodeId } } as const;
   let wasMember = true;
   const advice = `${nodeId} is still a member. If its disk is lost, start it with an empty one: it rejoins automatically`;
   await waitWhileCopying(caller, advice, async () => {
     try {
-      await requestAny(caller.asker, others, request);
+      await requestAny(caller.client, others, request);
     } catch (error) {
       if (error instanceof MemberDrainingError) return error.message.replace(/; repeat the request.*/, "");
       if (!(error instanceof NotAMemberError)) throw error;
@@ -57,7 +57,7 @@ export function waitForCopies(caller: Caller, nodeId: string): Promise<void> {
 
 /** @param check returns what it waits for, or undefined when it is done. A new reason counts as progress. */
 async function waitWhileCopying(
-  { asker: client, report }: Caller,
+  { client, report }: Caller,
   advice: string,
   check: (members: readonly MemberCopies[]) => Promise<string | undefined>,
 ): Promise<void> {

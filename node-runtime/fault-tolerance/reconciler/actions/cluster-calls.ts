@@ -23,13 +23,13 @@ const changeTimeoutMilliseconds = 30_000;
  * @throws ActionError with the last error
  */
 export async function requestAny(
-  asker: NodeApiClient,
+  client: NodeApiClient,
   targets: readonly NodeTarget[],
   request: NodeApiRequest,
 ): Promise<Record<string, unknown>> {
   let last = "no other node is reachable";
   for (const target of targets) {
-    const outcome = await asker.request(target, {
+    const outcome = await client.request(target, {
       ...request,
       peers: true,
       timeoutMilliseconds: changeTimeoutMilliseconds,
@@ -49,10 +49,10 @@ export class NotAMemberError extends ActionError {}
 export class MemberDrainingError extends ActionError {}
 
 /** @throws ActionError */
-export async function moveLeadership(asker: NodeApiClient, to: string | undefined): Promise<void> {
-  const targets = asker.targets.filter(({ gateway }) => !gateway);
+export async function moveLeadership(client: NodeApiClient, to: string | undefined): Promise<void> {
+  const targets = client.targets.filter(({ gateway }) => !gateway);
   const request = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
-  await requestAny(asker, targets, request);
+  await requestAny(client, targets, request);
 }
 
 /**

@@ -22,7 +22,7 @@ import { ActionError } from "./cluster-calls.ts";
 export interface LocalNode {
   config: NodeConfig;
   files: readonly string[];
-  asker: NodeApiClient;
+  client: NodeApiClient;
   /** The command that starts a node, up to but excluding `start`. */
   program: readonly string[];
   report: (text: string) => void;
@@ -34,13 +34,13 @@ const stopGraceMilliseconds = 15_000;
 /** @returns undefined if the node was not running */
 export async function stopLocal(
   { config, files, report }: LocalNode,
-  hangs = false,
+  isHung = false,
 ): Promise<"stopped" | "killed" | undefined> {
   const found = await findNodeProcess(config, files);
   if (found === undefined) return undefined;
   report(`stopping ${config.node.id} (process ${found.pid})`);
   // A hung node does not drain.
-  const limit = hangs ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
+  const limit = isHung ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
   if (await signalAndWait(found, "SIGTERM", limit)) return "stopped";
   if (!(await signalAndWait(found, "SIGKILL", 10_000))) {
     throw new Error(`process ${found.pid} did not exit after SIGKILL; check whether its disk hangs`);
@@ -70,7 +70,10 @@ export async function requirePrograms(config: NodeConfig): Promise<void> {
  * Starts the node unless it is running, and waits for it.
  * @throws ActionError
  */
-export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
+export async function startLocal(
+  node: LocalNode,
+  targetState: "ready" | "waiting" = "ready",
+): Promise<"ready" | "waiting"> {
   const { config, files, report } = node;
   let ended: Promise<string> | undefined;
   if ((await findNodeProcess(config, files)) === undefined) {
@@ -79,13 +82,13 @@ export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = 
     ended = started.ended;
     report(`started ${config.node.id} (process ${started.pid}); it logs to ${logFile}`);
   }
-  return waitForStart(node, enough, ended);
+  return waitForStart(node, targetState, ended);
 }
 
 /** @param ended resolves with the reason if the process exits */
 async function waitForStart(
-  { config, asker, report }: LocalNode,
-  enough: "ready" | "waiting",
+  { config, client, report }: LocalNode,
+  targetState: "ready" | "waiting",
   ended: Promise<string> | undefined,
 ): Promise<"ready" | "waiting"> {
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
@@ -95,17 +98,17 @@ async function waitForStart(
   void ended?.then((reason) => (exitReason = reason));
   for (let progressedAt = performance.now(); ;) {
     await delay(200);
-    const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
+    const outcome = await client.request(client.self, { path: "/api/v1/ready" });
     const body: Record<string, unknown> = outcome.kind === "response" ? outcome.body : { reasons: [outcome.detail] };
     if (body["ready"] === true) return "ready";
-    if (enough === "waiting" && body["waiting_for_members"] === true) return "waiting";
+    if (targetState === "waiting" && body["waiting_for_members"] === true) return "waiting";
     if (exitReason !== undefined)
       throw new ActionError(`the node exited again (${exitReason}); see its log for the cause`);
     // The node may be waiting for the work of another member.
-    const others = asker.targets.filter(({ nodeId, gateway }) => nodeId !== config.node.id && !gateway);
+    const others = client.targets.filter(({ nodeId, gateway }) => nodeId !== config.node.id && !gateway);
     const counters = { ...parseProgress(body) };
     for (const other of await Promise.all(
-      others.map((target) => asker.request(target, { path: "/api/v1/ready", timeoutMilliseconds: 1_000 })),
+      others.map((target) => client.request(target, { path: "/api/v1/ready", timeoutMilliseconds: 1_000 })),
     )) {
       if (other.kind === "response") Object.assign(counters, parseProgress(other.body));
     }

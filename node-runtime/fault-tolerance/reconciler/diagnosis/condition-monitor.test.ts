@@ -92,14 +92,14 @@ test("the leader reports a persistent condition as a metric and clears it once r
 });
 
 test("reports a crash for a member that stays down, but not for a restart", async () => {
-  const away = report("node-3", { reachable: false, healthy: false, raftIndex: null, appliedIndex: null });
-  let reports = [report("node-1"), report("node-2"), away];
+  const down = report("node-3", { reachable: false, healthy: false, raftIndex: null, appliedIndex: null });
+  let reports = [report("node-1"), report("node-2"), down];
   const { check } = createMonitor(() => createCluster(reports));
   assert.deepEqual(await check(), []);
   assert.deepEqual(await check(), []);
   reports = [report("node-1"), report("node-2"), report("node-3")];
   assert.deepEqual(await check(), []);
-  reports = [report("node-1"), report("node-2"), away];
+  reports = [report("node-1"), report("node-2"), down];
   assert.deepEqual([await check(), await check(), await check()], [[], [], ["process-crash node-3"]]);
 });
 

@@ -81,15 +81,15 @@ function engineSymptoms(node: NodeFacts): Symptom[] {
   if (node.contact.state !== "up" || node.ready !== false) return [];
   const { nodeId } = node;
   const reasons = node.reasons.filter((reason) => !/waits for /.test(reason));
-  const broken = reasons.find((reason) => corruptPattern.test(reason) || corruptLogPattern.test(reason));
-  if (broken !== undefined) {
-    const condition = corruptLogPattern.test(broken) ? "log-corruption" : "database-corruption";
-    const evidence = [`${nodeId} reports: ${broken}`];
+  const corruption = reasons.find((reason) => corruptPattern.test(reason) || corruptLogPattern.test(reason));
+  if (corruption !== undefined) {
+    const condition = corruptLogPattern.test(corruption) ? "log-corruption" : "database-corruption";
+    const evidence = [`${nodeId} reports: ${corruption}`];
     return [{ condition, node: nodeId, confidence: 0.9, evidence, gracePeriod: gracePeriods.firstHand }];
   }
-  const gone = reasons.find((reason) => exitedPattern.test(reason));
-  if (gone !== undefined) {
-    const evidence = [`${nodeId} reports: ${gone}`, "the node restarts its etcd automatically"];
+  const exited = reasons.find((reason) => exitedPattern.test(reason));
+  if (exited !== undefined) {
+    const evidence = [`${nodeId} reports: ${exited}`, "the node restarts its etcd automatically"];
     return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence }];
   }
   if (reachesOwnEtcd(node) === false && !isStarting(node)) {
@@ -143,13 +143,13 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
   if (up.some(isStarting)) return [];
   // If no node has data yet, there was never a quorum to lose.
   if (facts.local?.hasData === false && up.every(({ waitingForMembers }) => waitingForMembers)) return [];
-  const gone = known.filter(({ contact }) => contact.state === "down");
-  if (up.length === 0 && gone.length <= voters.length - needed) return [];
+  const down = known.filter(({ contact }) => contact.state === "down");
+  if (up.length === 0 && down.length <= voters.length - needed) return [];
   const stopped = facts.local !== null && !facts.local.crashed && facts.local.process === null && up.length === 0;
-  const silent = known.filter(({ contact }) => contact.state !== "up").map(({ nodeId }) => nodeId);
+  const unreachable = known.filter(({ contact }) => contact.state !== "up").map(({ nodeId }) => nodeId);
   const evidence = [
     `no reachable voter has a leader: ${up.length} of ${voters.length} respond (${getNodeIds(up).join(", ") || "none"}), and a quorum requires ${needed}`,
-    ...(silent.length === 0 ? [] : [`unreachable: ${silent.join(", ")}`]),
+    ...(unreachable.length === 0 ? [] : [`unreachable: ${unreachable.join(", ")}`]),
     ...(stopped ? ["the node on this host was shut down cleanly; the whole cluster may have been stopped"] : []),
   ];
   const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;

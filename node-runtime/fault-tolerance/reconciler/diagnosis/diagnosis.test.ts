@@ -9,11 +9,11 @@ import { diagnose, type Diagnosis } from "./diagnosis.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
-/** Runs repeated checks on facts that stay the same or change as listed in `looks`. */
-function diagnoseAll(...looks: readonly ClusterFacts[]): Diagnosis {
+/** Runs repeated checks on facts that stay the same or change as listed in `checks`. */
+function diagnoseAll(...checks: readonly ClusterFacts[]): Diagnosis {
   let last: Diagnosis | undefined;
-  for (let round = 0; round < Math.max(2, looks.length); round += 1) {
-    const facts = looks[Math.min(round, looks.length - 1)];
+  for (let round = 0; round < Math.max(2, checks.length); round += 1) {
+    const facts = checks[Math.min(round, checks.length - 1)];
     assert.ok(facts !== undefined);
     last = diagnose({ ...facts, at: 1_000_000 + round * 30_000 }, last);
   }
@@ -21,8 +21,8 @@ function diagnoseAll(...looks: readonly ClusterFacts[]): Diagnosis {
   return last;
 }
 
-function found(...looks: readonly ClusterFacts[]): string[] {
-  return diagnoseAll(...looks).findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
+function found(...checks: readonly ClusterFacts[]): string[] {
+  return diagnoseAll(...checks).findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
 }
 
 function local(changes: Partial<LocalFacts>): LocalFacts {
@@ -76,7 +76,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
     ],
   ],
   [
-    "the log of this host's node is damaged",
+    "the log of this host's node is corrupted",
     ["log-corruption node-1"],
     [
       clusterFacts(
@@ -87,7 +87,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
     ],
   ],
   [
-    "a node says that its data is damaged",
+    "a node reports that its data is corrupted",
     ["database-corruption node-2"],
     [
       clusterFacts(3, {
@@ -202,9 +202,9 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
   ],
 ];
 
-for (const [what, wanted, looks] of cases) {
+for (const [what, wanted, checks] of cases) {
   test(`${what}: ${wanted.join(", ") || "nothing"}`, () => {
-    assert.deepEqual(found(...looks), wanted);
+    assert.deepEqual(found(...checks), wanted);
   });
 }
 
@@ -219,18 +219,18 @@ test("reports nothing for a healthy, starting or rolling cluster, whatever its n
     term: fc.integer({ min: 1, max: 1e6 }),
     lags: fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 9, maxLength: 9 }),
     starting: fc.option(fc.integer({ min: 0, max: 8 })),
-    away: fc.option(fc.integer({ min: 0, max: 8 })),
+    down: fc.option(fc.integer({ min: 0, max: 8 })),
   });
   fc.assert(
     fc.property(
       fc.array(cluster, { minLength: 2, maxLength: 2 }),
       fc.integer({ min: 1, max: 1e9 }),
       fc.integer({ min: 1, max: 19_000 }),
-      (looks, start, gap) => {
-        const count = looks[0]?.count ?? 1;
-        const term = Math.max(...looks.map((look) => look.term));
+      (checks, start, gap) => {
+        const count = checks[0]?.count ?? 1;
+        const term = Math.max(...checks.map((check) => check.term));
         let diagnosis: Diagnosis | undefined;
-        for (const [round, { lags, starting, away }] of looks.entries()) {
+        for (const [round, { lags, starting, down }] of checks.entries()) {
           // More is written between checks than any member lags by, so every member advances.
           const index = start + 1_000 * (round + 1);
           const members = Array.from({ length: count }, (_, at) =>
@@ -242,7 +242,7 @@ test("reports nothing for a healthy, starting or rolling cluster, whatever its n
           const changes = Object.fromEntries(
             members.map(({ nodeId }, at) => [
               nodeId,
-              at === away && at > 0
+              at === down && at > 0
                 ? unresponsive("down")
                 : at === starting && at > 0
                   ? {

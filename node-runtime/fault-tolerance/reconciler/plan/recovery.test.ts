@@ -81,12 +81,12 @@ test("does not stop a hung node whose vote the quorum needs", () => {
 
 test("takes no action on a lost quorum and reports how many members must return", () => {
   const gone = { leader: null, ready: false, role: "candidate" } as const;
-  const away = {
+  const down = {
     "node-4": unresponsive("unreachable"),
     "node-5": unresponsive("hung"),
     "node-3": unresponsive("down"),
   };
-  const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...away }, onHost("node-1", 7));
+  const facts = clusterFacts(5, { "node-1": gone, "node-2": gone, ...down }, onHost("node-1", 7));
   const { action, guide } = planOne("quorum-lost", "node-1", facts);
   assert.equal(action, null);
   assert.match(guide[0] ?? "", /^start 1 of node-3, node-4, node-5 with their data/);
@@ -99,7 +99,7 @@ test("does not restart a responding node, however slow", () => {
   }
   const members = [observedMember("node-1"), observedMember("node-2"), observedMember("node-3", { reachable: false })];
   const hangs = clusterFacts(3, { "node-3": { ready: false, members } }, onHost("node-3", 7));
-  assert.equal(planOne("deadlock", "node-3", hangs).action, "restart-node", "its etcd answers nothing");
+  assert.equal(planOne("deadlock", "node-3", hangs).action, "restart-node", "its etcd does not respond");
 });
 
 test("replaces corrupted data only if all other copies are healthy, and moves it aside", () => {

@@ -49,15 +49,15 @@ const statusFields = statusResponse.pick({
 const integrityFields = integrityResponse.pick({ status: true, differing: true, revision: true, reason: true });
 
 /** Gathers one node's facts. Never throws: an unreachable node is also a fact. */
-async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<NodeFacts> {
-  const first = await asker.request(target, { path: "/api/v1/ready" });
+async function gatherNode(client: NodeApiClient, target: NodeTarget): Promise<NodeFacts> {
+  const first = await client.request(target, { path: "/api/v1/ready" });
   const ready = parseBody(first, readyFields);
   const contact = toContact(first, ready !== undefined);
   const nodeId = ready?.node_id ?? target.nodeId ?? new URL(target.url).host;
   const base = { ...unknownFacts, nodeId, url: target.url, gateway: target.gateway, contact };
   if (ready === undefined) return base;
   const get = <Body>(path: string, schema: z.ZodType<Body>, peers = false) =>
-    fetchParsed(asker, target, { path, peers }, schema);
+    fetchParsed(client, target, { path, peers }, schema);
   const [detailed, status, consensus, members, resources, database] = await Promise.all([
     get("/api/v1/health/detailed", detailedFields),
     get("/api/status", statusFields),
@@ -94,19 +94,19 @@ async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<Nod
   };
 }
 
-function toContact(outcome: RequestOutcome, understood: boolean): Contact {
+function toContact(outcome: RequestOutcome, isValid: boolean): Contact {
   if (outcome.kind === "failure") return { state: outcome.state, detail: outcome.detail };
-  return understood ? { state: "up" } : { state: "rejecting", detail: getErrorDetail(outcome) };
+  return isValid ? { state: "up" } : { state: "rejecting", detail: getErrorDetail(outcome) };
 }
 
 /** Sends a request and parses the response. Returns undefined on any failure. */
 export async function fetchParsed<Body>(
-  asker: NodeApiClient,
+  client: NodeApiClient,
   target: NodeTarget,
   request: NodeApiRequest,
   schema: z.ZodType<Body>,
 ): Promise<Body | undefined> {
-  return parseBody(await asker.request(target, request), schema);
+  return parseBody(await client.request(target, request), schema);
 }
 
 /** Ignores the status code, because a not-ready response has the same schema. */
@@ -141,12 +141,12 @@ const integrityTimeoutMilliseconds = 10_000;
  * @param files the config files, which identify the node's process
  */
 export async function gatherCluster(
-  asker: NodeApiClient,
+  client: NodeApiClient,
   config: NodeConfig | undefined,
   files: readonly string[],
 ): Promise<ClusterFacts> {
   const [nodes, local] = await Promise.all([
-    Promise.all(asker.targets.map((target) => gatherNode(asker, target))),
+    Promise.all(client.targets.map((target) => gatherNode(client, target))),
     config === undefined ? null : gatherLocal(config, files),
   ]);
   const isSingle = nodes.every(({ members }) => members.length < 2) && nodes.length === 1;
@@ -161,17 +161,17 @@ export async function gatherCluster(
     integrity: null,
     quotaBytes: config === undefined || engine === "embedded" ? null : quotaOf(config),
   };
-  return { ...facts, integrity: engine === "etcd" ? await fetchIntegrity(asker, respondingNodes(facts)) : null };
+  return { ...facts, integrity: engine === "etcd" ? await fetchIntegrity(client, respondingNodes(facts)) : null };
 }
 
 /** The members run the comparison. Prefer the leader, which is known to reach the others. */
-async function fetchIntegrity(asker: NodeApiClient, nodes: readonly NodeFacts[]): Promise<ClusterFacts["integrity"]> {
-  const able = nodes.filter(({ leader, gateway }) => leader !== null && !gateway);
-  const best = able.find(({ role }) => role === "leader") ?? able[0];
-  const target = asker.targets.find(({ url }) => url === best?.url);
+async function fetchIntegrity(client: NodeApiClient, nodes: readonly NodeFacts[]): Promise<ClusterFacts["integrity"]> {
+  const candidates = nodes.filter(({ leader, gateway }) => leader !== null && !gateway);
+  const best = candidates.find(({ role }) => role === "leader") ?? candidates[0];
+  const target = client.targets.find(({ url }) => url === best?.url);
   if (target === undefined) return null;
   const request = { path: "/api/v1/cluster/integrity", timeoutMilliseconds: integrityTimeoutMilliseconds };
-  return (await fetchParsed(asker, target, request, integrityFields)) ?? null;
+  return (await fetchParsed(client, target, request, integrityFields)) ?? null;
 }
 
 interface ObserveOptions {
@@ -186,14 +186,14 @@ interface ObserveOptions {
 
 /** Diagnoses the cluster until it has settled or the timeout expires, and returns the last result in either case. */
 export async function observeUntil(
-  { asker, config, files }: LocalNode,
+  { client, config, files }: LocalNode,
   isSettled: (diagnosis: Diagnosis) => boolean,
   { previous, interval = 1_000, timeout = 15_000, signal }: ObserveOptions = {},
 ): Promise<Diagnosis> {
   const deadline = performance.now() + timeout;
   let diagnosis = previous;
   for (;;) {
-    diagnosis = diagnose(await gatherCluster(asker, config, files), diagnosis);
+    diagnosis = diagnose(await gatherCluster(client, config, files), diagnosis);
     if (isSettled(diagnosis) || performance.now() > deadline || signal?.aborted === true) return diagnosis;
     await delay(interval, undefined, { signal }).catch(() => undefined);
   }

@@ -95,8 +95,9 @@ export async function checkEtcd(file: string, binary: string | undefined): Promi
   } catch (error) {
     const { code, stderr = "" } = error as { code?: unknown; stderr?: string };
     // There is no exit code if etcdutl did not start, timed out or was killed.
-    const broken = typeof code === "number" && !/permission denied|out of memory|cannot allocate memory/.test(stderr);
-    return describeFailure(file, broken, stderr || "etcdutl did not finish");
+    const isCorrupted =
+      typeof code === "number" && !/permission denied|out of memory|cannot allocate memory/.test(stderr);
+    return describeFailure(file, isCorrupted, stderr || "etcdutl did not finish");
   }
 }
 
@@ -116,8 +117,8 @@ async function checkSqlite(file: string, config: NodeConfig): Promise<FileCheck>
   } catch (error) {
     const { errstr, message } = error as { errstr?: string; message: string };
     // A full disk or a permission error does not mean that the file is corrupted.
-    const broken = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
-    return describeFailure(file, broken, message);
+    const isCorrupted = /malformed|not a database|corrupt/i.test(`${errstr ?? ""} ${message}`);
+    return describeFailure(file, isCorrupted, message);
   }
 }
 

@@ -1,4 +1,4 @@
-/** A periodic task that can be enabled, disabled and rescheduled at runtime. */
+/** Runs a periodic job that can be enabled, disabled and rescheduled at runtime. */
 import type { Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { logFirstFailure, Loop } from "../common/loop.ts";
@@ -14,7 +14,7 @@ export interface Job {
   readonly run: (signal: AbortSignal) => unknown;
 }
 
-export class PeriodicTask {
+export class JobRunner {
   readonly #job: Job;
   readonly #log: Pick<Logger, "warn">;
   #loop: Loop | undefined;
@@ -48,7 +48,7 @@ export class PeriodicTask {
   }
 
   #start(): Loop {
-    // Prevents overlapping runs if the task is disabled and enabled again.
+    // Prevents overlapping runs if the job is disabled and enabled again.
     const previous = this.#stopped;
     return new Loop({
       round: async (signal) => {
