@@ -101,14 +101,14 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "Compare all members and get repair steps",
         description:
-          "This request overwrites nothing. To repair a member that differs, replace it, so that it copies the state from the others. On system grape, the node that receives the request also repairs its search index from the store.",
+          "This request overwrites nothing. To repair a member that differs, replace it, so that it copies the state from the others. If the node that receives the request has a search index, it also repairs that index from the store.",
         body: z
           .strictObject({
             repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync"),
             accept_partial_data: z
               .boolean()
               .optional()
-              .describe("On system grape, allow searches of the collections that have lost a shard"),
+              .describe("If the node has a search index, allow searches of the collections that have lost a shard"),
           })
           .nullish(),
         response: { 200: repairResponse, ...problemResponses(400, 401, 403, 415, 503) },
