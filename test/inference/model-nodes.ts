@@ -21,7 +21,7 @@ export interface ModelNode {
   nodeId: string;
   ollama: RunningOllama;
   fleet: ClusterFleet;
-  keeping: ModelManager;
+  manager: ModelManager;
   changes: ModelRecords;
   metrics: Metrics;
   peer: TestPeer;
@@ -55,7 +55,7 @@ export async function startModelNode(
   t.after(() => node.stop());
   return node;
 
-  async function run(): Promise<Pick<ModelNode, "fleet" | "keeping" | "changes" | "metrics" | "stop" | "start">> {
+  async function run(): Promise<Pick<ModelNode, "fleet" | "manager" | "changes" | "metrics" | "stop" | "start">> {
     const metrics = new Metrics("ollama_");
     const app = fastify();
     app.setValidatorCompiler(validatorCompiler);
@@ -96,7 +96,7 @@ export async function startModelNode(
       p2p: () => peer.p2p,
       p2pEnabled: () => true,
       retryMilliseconds: parseDuration("200ms"),
-      pauseMilliseconds: 20,
+      debounceMilliseconds: 20,
     });
     manager.routes(app);
     url = await app.listen({ host: "127.0.0.1", port: 0 });
@@ -111,7 +111,7 @@ export async function startModelNode(
     };
     return {
       fleet,
-      keeping: manager,
+      manager,
       changes,
       metrics,
       stop: () => (stopped ??= end()),

@@ -112,7 +112,7 @@ test("a model that was deleted while a node was down does not return with that n
   await first.fleet.refresh("local");
   await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
   await second.stop();
-  const lock = await first.keeping.locks.acquire("tiny", "exclusive", t.signal);
+  const lock = await first.manager.locks.acquire("tiny", "exclusive", t.signal);
   await first.changes.commit("tiny", { digests: [], pulled: false, seen: [], reached: [], updated: [] }, lock);
   await lock.release();
   await until("no copy on the first", timeout, async () =>

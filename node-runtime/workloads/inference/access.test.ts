@@ -44,12 +44,12 @@ test("X-Priority can lower the key's priority but not raise it", async (t) => {
   for (const wanted of ["high", "low", "Normal", undefined]) {
     await post(gateway, "/api/chat", chat, { ...headers, ...(wanted === undefined ? {} : { "x-priority": wanted }) });
   }
-  const asked = gateway.scheduler.asked.map(({ priority }) => priority);
-  assert.deepEqual(asked, ["normal", "low", "normal", "normal"]);
+  const received = gateway.scheduler.received.map(({ priority }) => priority);
+  assert.deepEqual(received, ["normal", "low", "normal", "normal"]);
   assert.equal((await post(gateway, "/api/chat", chat, { ...headers, "x-priority": "urgent" })).status, 400);
   const high = await startGateway(t, { backends, config: security({ inference: { priority: "high" } }) });
   await post(high, "/api/chat", chat, headers);
-  assert.equal(high.scheduler.asked[0]?.priority, "high");
+  assert.equal(high.scheduler.received[0]?.priority, "high");
 });
 
 test("charges tokens to the daily quota after the response, and returns 429 once it is exhausted", async (t) => {
@@ -63,7 +63,11 @@ test("charges tokens to the daily quota after the response, and returns 429 once
   const quota = { key: "Limited", kind: "tokens", limit: 100 } as const;
   assert.equal((await post(gateway, "/api/chat", chat, headers)).status, 200);
   await gateway.quotas.settled(quota);
-  assert.equal((await post(other, "/api/chat", chat, headers)).status, 200, "the one that uses the last is answered");
+  assert.equal(
+    (await post(other, "/api/chat", chat, headers)).status,
+    200,
+    "the request that uses the last tokens succeeds",
+  );
   await other.quotas.settled(quota);
   for (const each of [gateway, other]) {
     const rejected = await post(each, "/api/chat", chat, headers);

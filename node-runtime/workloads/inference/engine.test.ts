@@ -52,15 +52,15 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
   /** Resolves with the next state in this phase. Each state is returned only once. */
   const waitForPhase = (phase: ProcessState["phase"]): Promise<ProcessState> =>
     new Promise((resolve) => {
-      const look = (): void => {
+      const check = (): void => {
         const position = states.findIndex((state) => state.phase === phase);
         const [found] = position === -1 ? [] : states.splice(0, position + 1).slice(-1);
         if (found === undefined) return;
-        listeners.delete(look);
+        listeners.delete(check);
         resolve(found);
       };
-      listeners.add(look);
-      look();
+      listeners.add(check);
+      check();
     });
   return { modelServer, become: waitForPhase, port, directory, records };
 }

@@ -7,7 +7,7 @@ import type { Backend, InferenceContext, Scheduler } from "./types.ts";
 
 interface InferenceHealthDeps extends InferenceContext {
   scheduler: Scheduler;
-  figures: RequestStats;
+  stats: RequestStats;
 }
 
 /** Fraction of the queue limit at which the queue is reported as degraded. */
@@ -63,8 +63,8 @@ function checkQueue(queued: number, limit: number): HealthCheck {
   return { name: "inference_queue", status: "degraded", reason, details };
 }
 
-export function describeInference({ fleet, scheduler, figures, engine }: InferenceHealthDeps): Record<string, unknown> {
-  const recent = figures.read();
+export function describeInference({ fleet, scheduler, stats, engine }: InferenceHealthDeps): Record<string, unknown> {
+  const recent = stats.read();
   return {
     inference: {
       queued: scheduler.queued,

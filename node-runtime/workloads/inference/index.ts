@@ -44,12 +44,12 @@ export function createInferenceWorkload(node: WorkloadContext): Workload {
   const context = { ...node, settings, client, records, fleet };
   const discovery = new ModelDiscovery(context);
   const scheduler = new RequestScheduler(context);
-  const figures = new RequestStats(now);
-  const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics, figures);
+  const stats = new RequestStats(now);
+  const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics, stats);
   const p2pEnabled = (): boolean => peers !== undefined && p2pRuns(config());
   const models = createModelManager({ ...context, dataDirectory, p2pEnabled });
   const usage = new UsageLedger(context);
-  const components = { ...context, scheduler, figures, models, usage };
+  const components = { ...context, scheduler, stats, models, usage };
   const restarts = metrics.counter(inferenceMetrics.modelServerRestarts);
   restarts.inc(0);
   modelServer?.subscribe(({ phase }, previous) => {

@@ -13,9 +13,9 @@ import { backendsResponse, explainResponse, inferenceRoutes, modelsResponse, sta
 
 async function createApp(test: TestContext) {
   const store = await openTestStore(test);
-  const standIn = await startStubOllama(test);
-  standIn.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
-  const settings = testSettings({ backends: [{ name: "local", url: standIn.url, weight: 2 }] });
+  const stub = await startStubOllama(test);
+  stub.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
+  const settings = testSettings({ backends: [{ name: "local", url: stub.url, weight: 2 }] });
   const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: () => settings });
   await fleet.start();
   const scheduler = new RequestScheduler({ fleet, settings: () => settings, metrics, now: Date.now });
@@ -27,7 +27,7 @@ async function createApp(test: TestContext) {
   inferenceRoutes(app, {
     fleet,
     scheduler,
-    figures: new RequestStats(Date.now),
+    stats: new RequestStats(Date.now),
     settings: () => settings,
     models: { wantedCopies: () => 2, findObstacle: () => undefined },
   });
@@ -37,7 +37,7 @@ async function createApp(test: TestContext) {
   });
   const get = async (path: string) => app.inject({ method: "GET", url: `/api/v1/inference${path}` });
   const post = async (path: string) => app.inject({ method: "POST", url: `/api/v1/inference${path}` });
-  return { get, post, scheduler, fleet, standIn, store };
+  return { get, post, scheduler, fleet, stub, store };
 }
 
 /** Returns the body, which must match the OpenAPI schema exactly. */
@@ -54,14 +54,14 @@ function parseBody<Schema extends z.ZodType>(
 
 describe("the inference routes", () => {
   it("list model servers and models", async (test) => {
-    const { get, standIn } = await createApp(test);
+    const { get, stub } = await createApp(test);
     const { backends } = parseBody(await get("/backends"), backendsResponse);
     assert.deepEqual(backends, [
       {
         id: "node-1/local",
         node_id: "node-1",
         name: "local",
-        url: standIn.url,
+        url: stub.url,
         api: "ollama",
         tier: 1,
         via: "node",
@@ -109,7 +109,7 @@ describe("the inference routes", () => {
       ["node-1/local", null, "high"],
     );
     assert.equal(dry.decision.candidates[0]?.parts["loaded"], 1_000);
-    for (const requestId of ["one", "two"]) await scheduler.place(request({ requestId }));
+    for (const requestId of ["one", "two"]) await scheduler.schedule(request({ requestId }));
     const all = parseBody(await get("/explain"), explainResponse);
     assert.ok("decisions" in all);
     assert.deepEqual(
@@ -142,9 +142,9 @@ describe("the inference routes", () => {
     const drained = await post("/backends/node-1/local/drain");
     assert.deepEqual(drained.json(), { id: "node-1/local", draining: true });
     assert.equal(parseBody(await get("/backends"), backendsResponse).backends[0]?.draining, true);
-    await assert.rejects(scheduler.place(request()), /draining/);
+    await assert.rejects(scheduler.schedule(request()), /draining/);
     assert.deepEqual((await post("/backends/node-1/local/undrain")).json(), { id: "node-1/local", draining: false });
-    await scheduler.place(request());
+    await scheduler.schedule(request());
     const unknown = await post("/backends/node-1/locale/drain");
     assert.equal(unknown.statusCode, 404);
     assert.match(unknown.body, /did you mean node-1\/local\?/);
@@ -159,7 +159,7 @@ describe("the inference routes", () => {
 
   it("return this node's stats", async (test) => {
     const { get, scheduler } = await createApp(test);
-    await scheduler.place(request());
+    await scheduler.schedule(request());
     const stats = parseBody(await get("/stats"), statsResponse);
     assert.deepEqual([stats.queued, stats.in_flight, stats.overhead_ms], [0, 1, { p50: null, p99: null }]);
   });

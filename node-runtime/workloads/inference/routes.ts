@@ -175,14 +175,14 @@ const tags = ["inference"];
 interface InferenceRouteDeps {
   fleet: ClusterFleet;
   scheduler: RequestScheduler;
-  figures: RequestStats;
+  stats: RequestStats;
   settings: () => InferenceSettings;
   models: Pick<ModelManager, "wantedCopies" | "findObstacle">;
 }
 
 export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { fleet, scheduler, figures: stats } = deps;
+  const { fleet, scheduler, stats } = deps;
   app.get(
     `${base}/backends`,
     {

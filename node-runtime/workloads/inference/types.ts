@@ -132,7 +132,7 @@ export type SchedulingQuery = Pick<
 
 /** The outcome of a request, as it reflects on the backend. */
 export type Outcome =
-  | { kind: "answered"; firstTokenMilliseconds: number | null }
+  | { kind: "succeeded"; firstTokenMilliseconds: number | null }
   /** The connection failed, or the response timed out. */
   | { kind: "unreachable" }
   /** The connection closed after the request was sent. */
@@ -140,7 +140,7 @@ export type Outcome =
   /** The backend reported that it cannot run the model. `loadError` is its redacted reason if the load failed. */
   | { kind: "model-failed"; loadError?: string }
   /** The backend returned an error that the request may have caused. */
-  | { kind: "doubtful" }
+  | { kind: "inconclusive" }
   /** The backend reported that its own queue is full. */
   | { kind: "overloaded" }
   /** The backend responded with 401 or 403. */
@@ -167,7 +167,7 @@ export interface Scheduler {
    * @throws UnknownModelError, NoBackendError, QueueFullError, QueueTimeoutError (scheduling/errors.ts), or the abort reason
    * of `signal`
    */
-  place(request: PlacementRequest): Promise<Placement>;
+  schedule(request: PlacementRequest): Promise<Placement>;
   /** Returns whether a request would get a slot now, could wait for one, or would be rejected. */
   availability(query: SchedulingQuery): "now" | "later" | "never";
   /** Takes one retry from the retry budget. Returns false if the budget is exhausted. */

@@ -42,9 +42,9 @@ interface Waiter {
   readonly finish: (problem?: unknown) => void;
   lostRounds: number;
   /** Its wait has timed out, so it takes what is available and returns. */
-  late: boolean;
+  timedOut: boolean;
   /** Too many requests are already waiting, so it takes what is available or is rejected. */
-  readonly crowded: boolean;
+  readonly overLimit: boolean;
 }
 
 export class ClaimDispatcher {
@@ -69,7 +69,7 @@ export class ClaimDispatcher {
   claim(request: ClaimRequest): Promise<readonly LocatedTask[]> {
     return new Promise((resolve, reject) => {
       const onTimeout = () => {
-        waiter.late = true;
+        waiter.timedOut = true;
         this.#waiters.wake(waiter);
         this.#pump();
       };
@@ -84,8 +84,8 @@ export class ClaimDispatcher {
         queues: getQueuePrefixes(request),
         claimed: [],
         lostRounds: 0,
-        late: request.wait <= 0 || this.#waitingEnded,
-        crowded: request.wait > 0 && this.waiting >= this.#deps.settings().maxWaiting,
+        timedOut: request.wait <= 0 || this.#waitingEnded,
+        overLimit: request.wait > 0 && this.waiting >= this.#deps.settings().maxWaiting,
         finish: (problem) => {
           clearTimeout(timer);
           request.signal?.removeEventListener("abort", onAbort);
@@ -116,7 +116,7 @@ export class ClaimDispatcher {
   /** Ends long polling: current waiters get a response, and later requests take only what is available. */
   endWaiting(): void {
     this.#waitingEnded = true;
-    for (const waiter of this.#waiters.all) waiter.late = true;
+    for (const waiter of this.#waiters.all) waiter.timedOut = true;
     this.wake();
   }
 
@@ -239,8 +239,8 @@ export class ClaimDispatcher {
     const won = results.filter((result) => result === "won").length;
     if (won > 0 && (waiter.claimed.length >= waiter.request.limit || won < results.length)) waiter.finish();
     else if (results.length === 0) {
-      if (waiter.claimed.length > 0 || waiter.late) waiter.finish();
-      else if (waiter.crowded) waiter.finish(createTooManyWaitersError(this.#deps.settings().maxWaiting));
+      if (waiter.claimed.length > 0 || waiter.timedOut) waiter.finish();
+      else if (waiter.overLimit) waiter.finish(createTooManyWaitersError(this.#deps.settings().maxWaiting));
     } else if (results.every((result) => result === "lost")) {
       waiter.lostRounds += 1;
       if (waiter.lostRounds === maximumLostRounds) waiter.finish(createContentionError());

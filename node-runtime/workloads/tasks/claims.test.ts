@@ -118,7 +118,7 @@ describe("claims", () => {
     });
     tasks.routes(app);
     const address = await app.listen({ port: 0, host: "127.0.0.1" });
-    const answer = fetch(`${address}/api/tasks/claim`, {
+    const response = fetch(`${address}/api/tasks/claim`, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ worker_id: "worker-1", wait_seconds: 30 }),
@@ -127,14 +127,14 @@ describe("claims", () => {
       while (tasks.dispatcher.waiting === 0) await new Promise((resolve) => setImmediate(resolve));
       return "waits";
     };
-    assert.equal(await Promise.race([waits(), answer]), "waits");
-    const begun = performance.now();
+    assert.equal(await Promise.race([waits(), response]), "waits");
+    const startedAt = performance.now();
     const closed = app.close();
-    assert.deepEqual(await (await answer).json(), { tasks: [] });
+    assert.deepEqual(await (await response).json(), { tasks: [] });
     // The client keeps its connection open for the next request.
     app.server.closeAllConnections();
     await closed;
-    assert.ok(performance.now() - begun < 10_000);
+    assert.ok(performance.now() - startedAt < 10_000);
   });
 
   it("are released if the client disconnects during the commit", async (test) => {

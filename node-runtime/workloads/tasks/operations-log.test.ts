@@ -37,10 +37,10 @@ describe("the operations log", () => {
     }
     const whole = (await first.operations.read({ limit: 1000, order: "ascending" })).operations;
     assert.equal(whole.length, 70);
-    const places = whole.map(({ revision, position }) => revision * 1000 + position);
+    const positions = whole.map(({ revision, position }) => revision * 1000 + position);
     assert.deepEqual(
-      places,
-      [...places].sort((a, b) => a - b),
+      positions,
+      [...positions].sort((a, b) => a - b),
     );
     for (const limit of [1, 4, 7, 69, 70]) {
       assert.deepEqual((await readPages(second, "ascending", limit)).operations, whole, `ascending by ${limit}`);

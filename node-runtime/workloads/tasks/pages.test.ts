@@ -31,16 +31,16 @@ describe("a page of tasks", () => {
     ] as const) {
       reads.length = 0;
       const page = await tasks.reader.list({ ...query, limit: 1_000, order: "descending" });
-      const said = JSON.stringify(query);
-      assert.deepEqual([page.tasks.length, quorumReads(reads), reads[0]?.linearizable], [length, 1, true], said);
-      assert.ok(reads.length <= maxReads, `${said}: ${reads.length} reads`);
+      const label = JSON.stringify(query);
+      assert.deepEqual([page.tasks.length, quorumReads(reads), reads[0]?.linearizable], [length, 1, true], label);
+      assert.ok(reads.length <= maxReads, `${label}: ${reads.length} reads`);
       assert.ok(
         reads.slice(1).every(({ atOnce, values }) => atOnce <= 33 && values <= 32),
-        said,
+        label,
       );
       assert.ok(
         page.tasks.every(({ task, claim }) => (task.status === "running") === (claim !== null)),
-        said,
+        label,
       );
     }
   });

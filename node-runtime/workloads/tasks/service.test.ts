@@ -11,8 +11,8 @@ describe("submitting", () => {
     const results = await Promise.all(
       nodes.flatMap(({ service }) => Array.from({ length: 5 }, () => service.submit(body, "client"))),
     );
-    assert.equal(new Set(results.map((answer) => answer.located.task.id)).size, 1);
-    assert.equal(results.filter((answer) => answer.created).length, 1);
+    assert.equal(new Set(results.map((response) => response.located.task.id)).size, 1);
+    assert.equal(results.filter((response) => response.created).length, 1);
     assert.equal((await recount(store)).pending, 1);
     await assert.rejects(nodes[0]?.service.submit({ ...body, payload: toJsonText(2) }, "client") ?? Promise.resolve(), {
       code: "conflict",
@@ -27,8 +27,8 @@ describe("submitting", () => {
     const results = await Promise.allSettled(
       Array.from({ length: 25 }, () => tasks.service.submit({ type: "build" }, "client")),
     );
-    const assertRejected = results.flatMap((answer) =>
-      answer.status === "rejected" ? [answer.reason as { code: string }] : [],
+    const assertRejected = results.flatMap((response) =>
+      response.status === "rejected" ? [response.reason as { code: string }] : [],
     );
     assert.deepEqual([...new Set(assertRejected.map(({ code }) => code))], ["queue-full"]);
     assert.equal(assertRejected.length, 15);

@@ -130,9 +130,9 @@ describe("the task state machine", () => {
     assert.equal(held(running({ timeout: 40_000 }), 20_000).expiresAt, 40_000);
     assertRejects("fencing-token-stale", () => held(running({ timeout: 40_000 }), 40_000));
     assert.equal(held(running({ deadline: 35_000 }), 20_000).expiresAt, 35_000);
-    const late = after(transitions.expire(running({ deadline: 10_000 }), 10_000));
-    assert.equal(late.task.status, "failed");
-    assert.equal(late.task.error?.reason, "deadline-exceeded");
+    const timedOut = after(transitions.expire(running({ deadline: 10_000 }), 10_000));
+    assert.equal(timedOut.task.status, "failed");
+    assert.equal(timedOut.task.error?.reason, "deadline-exceeded");
   });
 
   it("fails a task that is still waiting at its deadline", () => {

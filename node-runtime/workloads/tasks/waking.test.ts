@@ -10,12 +10,12 @@ async function setUp(test: TestContext) {
   test.after(() => dispatcher.stop());
   const store = await openTestStore(test);
   const other = createNode(store, { nodeId: "node-2" }).tasks;
-  const looks: string[] = [];
+  const queueReads: string[] = [];
   let afterQueueRead: (() => unknown) | undefined;
   const { dispatcher } = createNode(
     watchReads(store, async ({ key }) => {
       if (!key.startsWith("tasks/queue/")) return;
-      looks.push(key);
+      queueReads.push(key);
       const work = afterQueueRead;
       afterQueueRead = undefined;
       await work?.();
@@ -24,7 +24,7 @@ async function setUp(test: TestContext) {
   return {
     dispatcher,
     other,
-    looks,
+    queueReads,
     /** Runs `work` between the next queue read and its response. */
     duringQueueRead: (work: () => unknown) => (afterQueueRead = work),
     submit: (type: string, priority = 5) => other.service.submit({ type, priority }, "test"),
@@ -35,7 +35,7 @@ async function setUp(test: TestContext) {
     settled: async () => {
       await dispatcher.claim({ workerId: "w", types: ["nothing"], limit: 1, wait: 0 });
       await nextTurn();
-      return looks.splice(0).filter((queue) => queue !== typeQueuePrefix("nothing"));
+      return queueReads.splice(0).filter((queue) => queue !== typeQueuePrefix("nothing"));
     },
   };
 }
@@ -105,9 +105,9 @@ describe("a new task", { timeout: 20_000 }, () => {
     const [first, second] = [wait(["build"]), wait(["build"])];
     await settled();
     await submit("build");
-    duringQueueRead(() => Promise.reject(new Error("no answer")));
+    duringQueueRead(() => Promise.reject(new Error("no response")));
     dispatcher.wake(["build"]);
-    await assert.rejects(first, /no answer/);
+    await assert.rejects(first, /no response/);
     assert.deepEqual(await second, ["build"]);
   });
 

@@ -12,14 +12,14 @@ export async function measurePlacement(): Promise<number> {
     ids.map((id) => ({ id, maxConcurrent: 1_000 })),
   );
   const placementRequest = request({ prefix: "p" });
-  const place = async (times: number): Promise<void> => {
+  const schedule = async (times: number): Promise<void> => {
     for (let each = 0; each < times; each += 1) {
-      (await scheduler.place(placementRequest)).release({ kind: "answered", firstTokenMilliseconds: 10 });
+      (await scheduler.schedule(placementRequest)).release({ kind: "succeeded", firstTokenMilliseconds: 10 });
     }
   };
-  await place(warmRounds);
+  await schedule(warmRounds);
   const begin = process.cpuUsage();
-  await place(rounds);
+  await schedule(rounds);
   const { user, system } = process.cpuUsage(begin);
   scheduler.stop();
   return Number(((user + system) / rounds).toFixed(1));

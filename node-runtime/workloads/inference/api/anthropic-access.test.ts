@@ -27,8 +27,8 @@ test("accepts the key in either header, and does not pass it to the backend", as
     assert.equal((await models.retrieve("tiny")).created_at, "2026-03-01T10:00:00.000Z");
   }
   assert.ok(!JSON.stringify(stub.seen).includes(key));
-  const stranger = createClient(url, { apiKey: "sk-wrong" });
-  for (const call of [() => stranger.beta.messages.countTokens(body), () => stranger.models.list()]) {
+  const unauthorized = createClient(url, { apiKey: "sk-wrong" });
+  for (const call of [() => unauthorized.beta.messages.countTokens(body), () => unauthorized.models.list()]) {
     await assert.rejects(call, { status: 401, type: "authentication_error" });
   }
 });

@@ -80,15 +80,15 @@ test("sends Retry-After if the queue is full, the wait times out or no backend i
     [new NoBackendError(tiny, { "node-1/local": "connect ECONNREFUSED 10.1.2.3:11434" }, 5), 503, "5"],
     [new Error("secret"), 500, null],
   ];
-  for (const [refusal, status, retryAfter] of cases) {
-    gateway.scheduler.refusal = refusal;
+  for (const [rejection, status, retryAfter] of cases) {
+    gateway.scheduler.rejection = rejection;
     const response = await post(gateway, "/api/chat", chat);
     assert.equal(response.status, status);
     assert.equal(response.headers.get("retry-after"), retryAfter);
     assert.doesNotMatch(getErrorMessage(response), /10\.1\.2\.3|secret/);
     await openAiError(await post(gateway, "/v1/completions", { model: "tiny", prompt: "" }));
   }
-  gateway.scheduler.refusal = undefined;
+  gateway.scheduler.rejection = undefined;
   const response = await post(gateway, "/api/chat", chat);
   assert.equal(response.status, 503);
   assert.equal(response.headers.get("retry-after"), "2");
@@ -103,9 +103,9 @@ test("errors from the request hooks use the API's format too", async (t) => {
     },
   };
   const gateway = await startGateway(t, { backends: [], config });
-  const stranger = await post(gateway, "/api/chat", chat);
-  assert.equal(stranger.status, 401);
-  assert.match(getErrorMessage(stranger), /send the admin token, an API key/);
+  const unauthorized = await post(gateway, "/api/chat", chat);
+  assert.equal(unauthorized.status, 401);
+  assert.match(getErrorMessage(unauthorized), /send the admin token, an API key/);
   const error = await openAiError(await post(gateway, "/v1/chat/completions", chat));
   assert.deepEqual([error["type"], error["code"]], ["authentication_error", "invalid_api_key"]);
   const headers = { authorization: "Bearer sk-reader-0123456789abcdef" };
@@ -295,18 +295,18 @@ test("an allowed origin passes the preflight and can read responses and errors",
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const wanted = "authorization,x-stainless-os";
   for (const path of ["/api/chat", "/v1/chat/completions"]) {
-    const knock = (from: string) =>
+    const sendPreflight = (from: string) =>
       fetch(gateway.url + path, {
         method: "OPTIONS",
         headers: { origin: from, "access-control-request-headers": wanted },
       });
-    const preflight = await knock(origin);
+    const preflight = await sendPreflight(origin);
     assert.equal(preflight.headers.get("access-control-allow-headers"), wanted);
     const answers = [
       preflight,
       await post(gateway, path, chat, { origin, authorization: `Bearer ${key}` }),
       await post(gateway, path, chat, { origin }),
-      await knock("https://elsewhere.example"),
+      await sendPreflight("https://elsewhere.example"),
     ];
     assert.deepEqual(
       answers.map(({ status, headers }) => [status, headers.get("access-control-allow-origin")]),
@@ -336,7 +336,7 @@ test("sends an unload request to every backend that has the model loaded", async
   );
   assert.equal(server.seen.length, 2);
   await post(gateway, "/api/chat", { ...chat, keep_alive: 0 });
-  assert.equal(server.seen.length, 3, "one with a question is answered once");
+  assert.equal(server.seen.length, 3, "a request with a prompt is sent once");
   server.handler = json({ error: "secret" }, 500);
   assert.match(
     getErrorMessage(await post(gateway, "/api/chat", { model: "tiny", keep_alive: 0 })),

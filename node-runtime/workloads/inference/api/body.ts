@@ -156,12 +156,12 @@ const shapeLimits = { values: 2_000_000, allocations: 200_000 };
 export function parseBody(given: unknown): { received: ReceivedBody; fields: Fields } {
   const body = requireBody(given);
   checkShape(body.bytes, shapeLimits);
-  const { members, depth, light } = scanJson(body.bytes);
+  const { members, depth, withoutImages } = scanJson(body.bytes);
   checkDepth(depth);
-  const text = light.toString("utf8");
+  const text = withoutImages.toString("utf8");
   const value = parseJson(text);
   if (value === undefined) {
-    const measured = light === body.bytes ? "" : " (counted without images)";
+    const measured = withoutImages === body.bytes ? "" : " (counted without images)";
     throw new ApiProblem("invalid-request", `the body is not valid JSON: ${describeJsonFault(text)}${measured}`);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {

@@ -58,10 +58,11 @@ test("the official ollama client works unchanged", async (t) => {
   );
   assert.deepEqual((await client.ps()).models, []);
   assert.equal((await client.generate({ model: "tiny", prompt: "hi" })).response, "Hello");
-  let said = "";
+  let content = "";
   const messages = [{ role: "user", content: "hi" }];
-  for await (const part of await client.chat({ model: "tiny", messages, stream: true })) said += part.message.content;
-  assert.equal(said, "Hello");
+  for await (const part of await client.chat({ model: "tiny", messages, stream: true }))
+    content += part.message.content;
+  assert.equal(content, "Hello");
   assert.deepEqual((await client.embed({ model: "tiny", input: "hi" })).embeddings, [[0.5, 0.25]]);
   assert.equal((await client.show({ model: "tiny" })).modelfile, "FROM tiny");
   const progress: string[] = [];
@@ -76,7 +77,8 @@ test("the official ollama client works unchanged", async (t) => {
     response.write(`${JSON.stringify({ message: { content: "Hel" }, done: false })}\n`, () => response.destroy());
   };
   await assert.rejects(async () => {
-    for await (const part of await client.chat({ model: "tiny", messages, stream: true })) said += part.message.content;
+    for await (const part of await client.chat({ model: "tiny", messages, stream: true }))
+      content += part.message.content;
   }, /the model server's response was interrupted; try again/);
 });
 
@@ -85,11 +87,11 @@ test("the official openai client works unchanged", async (t) => {
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const client = new OpenAI({ baseURL: `${gateway.url}/v1`, apiKey: "unused", maxRetries: 0 });
   const messages = [{ role: "user" as const, content: "hi" }];
-  let said = "";
+  let content = "";
   for await (const part of await client.chat.completions.create({ model: "tiny", messages, stream: true })) {
-    said += part.choices[0]?.delta.content ?? "";
+    content += part.choices[0]?.delta.content ?? "";
   }
-  assert.equal(said, "Hello");
+  assert.equal(content, "Hello");
   assert.match(await gateway.metrics.text(), /inference_output_tokens_total{model="tiny:latest"} 2/);
   // oxlint-disable-next-line typescript/no-deprecated -- Existing programs still call it.
   const completion = await client.completions.create({ model: "tiny", prompt: "hi" });
@@ -112,7 +114,7 @@ test("the official openai client works unchanged", async (t) => {
   };
   await assert.rejects(async () => {
     for await (const part of await client.chat.completions.create({ model: "tiny", messages, stream: true })) {
-      said += part.choices[0]?.delta.content ?? "";
+      content += part.choices[0]?.delta.content ?? "";
     }
   }, /the model server's response was interrupted; try again/);
 });

@@ -19,9 +19,11 @@ import { ReceivedBody, acceptRawBodies, acceptStreamBodies } from "./body.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { modelRoutes } from "./model-routes.ts";
 
-/** The paths that other nodes may call. `works`: the request runs a model. `changes`: it modifies models. */
-const forwardablePaths: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
-  ...Object.fromEntries(modelRoutes.map(({ path }) => [path, { method: "POST", works: true } as const])),
+/** The paths that other nodes may call. `runsModel`: the request runs a model. `changes`: it modifies models. */
+const forwardablePaths: Readonly<
+  Record<string, { method: BackendRequest["method"]; runsModel?: true; changes?: true }>
+> = {
+  ...Object.fromEntries(modelRoutes.map(({ path }) => [path, { method: "POST", runsModel: true } as const])),
   "/api/version": { method: "GET" },
   "/v1/models": { method: "GET" },
   "/api/tags": { method: "GET" },
@@ -38,7 +40,7 @@ const config = { bare: true, access: "admin", peers: true, untimed: true, waits:
 
 /** Adds the route. It needs its own scope, because its errors are problem documents and its bodies are bytes. */
 export function forwardRoute(app: FastifyInstance, deps: InferenceApiDeps): void {
-  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.sweeper);
   app.route({
     method: ["GET", "HEAD", "POST", "DELETE"],
     url: `${forwardBase}/:name/forward/*`,
@@ -77,8 +79,8 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
   }
   const { [forwardedModelHeader]: model, [forwardedOptionsHeader]: options = "" } = request.headers;
   // On inference paths, only an unload request has an empty model header.
-  const unloads = known?.works === true && model === "";
-  const runsModel = known?.works === true && !unloads;
+  const unloads = known?.runsModel === true && model === "";
+  const runsModel = known?.runsModel === true && !unloads;
   const runner = { model: modelKey(String(model ?? "")), loadOptions: String(options) };
   const slot = runsModel ? deps.acquireSlot(name, runner) : undefined;
   if (runsModel && slot === undefined) {
@@ -89,7 +91,7 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
   const requestId = request.headers[forwardedRequestIdHeader];
   const id = typeof requestId === "string" ? requestId : request.id;
   const { contentType, body } = getForwardedBody(request);
-  const passage = new Passthrough({
+  const passthrough = new Passthrough({
     client: deps.client,
     backend,
     reply,
@@ -109,7 +111,7 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
     },
     onFinished: (outcome) => slot?.release(outcome),
   });
-  passage.start({ method, path, contentType, accept: request.headers.accept, body, requestId: id, model: "" });
+  passthrough.start({ method, path, contentType, accept: request.headers.accept, body, requestId: id, model: "" });
 }
 
 function getForwardedBody({ body, headers }: FastifyRequest): Pick<BackendRequest, "contentType" | "body"> {

@@ -39,14 +39,14 @@ test("forwards a request to another node's backend through that node, byte for b
   assert.deepEqual(gateway.loads, [["node-1/local", 1]]);
   assert.deepEqual(
     owner.left.map(({ kind }) => kind),
-    ["answered"],
+    ["succeeded"],
   );
   assert.ok(!owner.records.some(({ audit }) => audit === true), "not written down one by one");
 });
 
 test("the owning node reports a full, unreachable or failed backend, and no details reach the client", async (t) => {
   const server = await startStubBackend(t, json({ error: "secret" }, 500));
-  const owner = await startGateway(t, { joinToken, places: 0, backends: [backend({ url: server.url })] });
+  const owner = await startGateway(t, { joinToken, slots: 0, backends: [backend({ url: server.url })] });
   const gateway = await gatewayTo(t, owner);
   const full = await post(gateway, "/api/chat", chat);
   assert.equal(full.status, 503);
@@ -61,7 +61,7 @@ test("the owning node reports a full, unreachable or failed backend, and no deta
   for (const response of [failed, gone]) assert.doesNotMatch(response.text, /secret|127\.0\.0\.1/);
   assert.deepEqual(
     second.scheduler.outcomes.map(({ outcome }) => outcome.kind),
-    ["doubtful", "unreachable"],
+    ["inconclusive", "unreachable"],
   );
   assert.deepEqual(
     open.left.map(({ kind }) => kind),
@@ -99,8 +99,8 @@ test("admits only cluster nodes, and only to model server paths", async (t) => {
   const path = "/api/v1/inference/backends/local/forward/api/chat";
   assert.equal((await post(owner, path, chat)).status, 401);
   const remote = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
-  const stranger = await startGateway(t, { nodeId: "node-2", joinToken: `${joinToken}-other`, backends: [remote] });
-  assert.equal((await post(stranger, "/api/chat", chat)).status, 503);
+  const unauthorized = await startGateway(t, { nodeId: "node-2", joinToken: `${joinToken}-other`, backends: [remote] });
+  assert.equal((await post(unauthorized, "/api/chat", chat)).status, 503);
   const admin = { authorization: "Bearer the-admin-token-of-this-test" };
   assert.equal((await post(owner, path, chat, admin)).status, 200);
   assert.equal((await post(owner, path.replace("api/chat", "api/secret"), chat, admin)).status, 404);

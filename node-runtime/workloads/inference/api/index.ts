@@ -22,11 +22,11 @@ export interface InferenceApiDeps extends RelayDeps {
   announce: () => Promise<void>;
 }
 
-export function registerInferenceApi(app: FastifyInstance, options: Omit<InferenceApiDeps, "watch">): void {
-  const watch = new TimeoutSweeper();
-  const deps: InferenceApiDeps = { ...options, watch };
+export function registerInferenceApi(app: FastifyInstance, options: Omit<InferenceApiDeps, "sweeper">): void {
+  const sweeper = new TimeoutSweeper();
+  const deps: InferenceApiDeps = { ...options, sweeper };
   app.addHook("onClose", (_app, done) => {
-    watch.stop();
+    sweeper.stop();
     done();
   });
   void app.register((scope) => ollamaRoutes(scope, deps));

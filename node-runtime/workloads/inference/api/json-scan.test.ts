@@ -10,8 +10,8 @@ test("counts top-level members, ignoring string contents and nested values", () 
       const bytes = Buffer.from(
         `{${members.map((pair) => pair.map((part) => JSON.stringify(part)).join(" : ")).join()}}`,
       );
-      const { members: counted, light } = scanJson(bytes);
-      assert.deepEqual([counted, light], [members.length, bytes]);
+      const { members: counted, withoutImages } = scanJson(bytes);
+      assert.deepEqual([counted, withoutImages], [members.length, bytes]);
     }),
   );
 });
@@ -22,6 +22,6 @@ test("removes large images but no text", () => {
     messages: [{ images: [image, "small", image], content: long }, { image_url: { url: image } }, { url: long }],
     model: long,
   });
-  const { light } = scanJson(Buffer.from(JSON.stringify(body(`data:image/png;${long}`))));
-  assert.deepEqual(JSON.parse(light.toString()), body(""));
+  const { withoutImages } = scanJson(Buffer.from(JSON.stringify(body(`data:image/png;${long}`))));
+  assert.deepEqual(JSON.parse(withoutImages.toString()), body(""));
 });

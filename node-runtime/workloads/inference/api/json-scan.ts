@@ -15,7 +15,7 @@ export interface JsonScan {
   /** Maximum nesting depth of arrays and objects. */
   depth: number;
   /** The body with its images emptied, because parsing 20 MB would block all other requests. */
-  light: Buffer;
+  withoutImages: Buffer;
 }
 
 /** Smaller images are not worth removing. */
@@ -50,7 +50,11 @@ export function scanJson(bytes: Buffer): JsonScan {
       }
     }
   }
-  return { members, depth, light: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]) };
+  return {
+    members,
+    depth,
+    withoutImages: kept.length === 0 ? bytes : Buffer.concat([...kept, bytes.subarray(keptUntil)]),
+  };
 }
 
 function isImage(key: Buffer, value: Buffer): boolean {

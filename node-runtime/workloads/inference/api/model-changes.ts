@@ -63,7 +63,7 @@ export class ModelChanges {
   pull(request: FastifyRequest, reply: FastifyReply): void {
     const { fields, name, model, outgoing } = this.#parse(request, "/api/pull", fieldTables.pull);
     requireRegistry("model", name, this.#deps.settings().pulls);
-    this.#requirePlace(model);
+    this.#requireEligibleBackend(model);
     respond(request, reply, fields, (response) =>
       replaceModel(this.#deps, {
         model,
@@ -97,19 +97,19 @@ export class ModelChanges {
     for (const source of from === "" ? listed : [from, ...listed])
       requireAllowed(withTag(source), getModelFilter(request.holderLimits));
     for (const field of blobFields) requireBlobs(field, fields[field]);
-    this.#requirePlace(model);
+    this.#requireEligibleBackend(model);
     const chooseTargets = async (candidates: readonly Inventory[], inventories: readonly Inventory[]) => {
-      let able = candidates.filter(({ reached }) => reached);
-      if (from !== "") able = await this.#withSource(able, inventories, from, request, "pull");
-      for (const source of listed) able = await this.#withSource(able, inventories, source, request, "reject");
-      return backendsForCreate(await this.#withBlobs(able, fields, request), model, settings().redundancy.factor);
+      let eligible = candidates.filter(({ reached }) => reached);
+      if (from !== "") eligible = await this.#withSource(eligible, inventories, from, request, "pull");
+      for (const source of listed) eligible = await this.#withSource(eligible, inventories, source, request, "reject");
+      return backendsForCreate(await this.#withBlobs(eligible, fields, request), model, settings().redundancy.factor);
     };
     respond(request, reply, fields, (response) =>
       replaceModel(this.#deps, { model, outgoing, response, origin: "client", chooseTargets }),
     );
   }
 
-  async show(request: FastifyRequest): Promise<{ backend: Backend; answer: BufferedResponse }> {
+  async show(request: FastifyRequest): Promise<{ backend: Backend; response: BufferedResponse }> {
     const { received, fields } = parseBody(request.body);
     checkFields(fields, fieldTables.show);
     const { fleet, settings } = this.#deps;
@@ -121,12 +121,12 @@ export class ModelChanges {
     requireAllowed(withTag(model), mayUse);
     const body = alias === undefined ? received.bytes : setMembers(received.bytes, { model });
     const outgoing = toBackendRequest(request, "POST", "/api/show", body, withTag(model));
-    let notFound: { backend: Backend; answer: BufferedResponse } | undefined;
+    let notFound: { backend: Backend; response: BufferedResponse } | undefined;
     for (const backend of this.#requireHolders(model, request)) {
       const response = await tryCallBackend(this.#deps, backend, outgoing);
       // A change may just have removed the backend's copy.
-      if (response?.status === 404) notFound = { backend, answer: response };
-      else if (response !== undefined) return { backend, answer: response };
+      if (response?.status === 404) notFound = { backend, response };
+      else if (response !== undefined) return { backend, response };
     }
     if (notFound !== undefined) return notFound;
     const detail = `none of the model servers that have '${model}' responds; try again`;
@@ -148,11 +148,11 @@ export class ModelChanges {
     const mayUse = getModelFilter(request.holderLimits);
     for (const name of [source, destination]) requireAllowed(withTag(name), mayUse);
     const model = withTag(destination);
-    this.#requirePlace(model);
+    this.#requireEligibleBackend(model);
     const outgoing = toBackendRequest(request, "POST", "/api/copy", received.bytes, withTag(source));
     const chooseTargets = async (candidates: readonly Inventory[], inventories: readonly Inventory[]) => {
-      const able = candidates.filter(({ reached }) => reached);
-      const holders = await this.#withSource(able, inventories, source, request, "reject");
+      const eligible = candidates.filter(({ reached }) => reached);
+      const holders = await this.#withSource(eligible, inventories, source, request, "reject");
       return requireSome(sortBackends(holders.map(toBackend), model));
     };
     respond(request, reply, undefined, (response) =>
@@ -178,7 +178,7 @@ export class ModelChanges {
    * @param ifUnknown `pull` allows that for a name that the cluster has no trace of
    */
   async #withSource(
-    able: readonly Inventory[],
+    eligible: readonly Inventory[],
     all: readonly Inventory[],
     source: string,
     request: FastifyRequest,
@@ -188,7 +188,7 @@ export class ModelChanges {
     const record = await records.read(source);
     const holders = findSourceHolders(all, source, record);
     if (holders !== undefined) {
-      const found = able.filter((inventory) => holders.includes(inventory));
+      const found = eligible.filter((inventory) => holders.includes(inventory));
       const detail = `the model servers that have '${withTag(source)}' are down, or their model filters exclude the new name`;
       return requireSome(found, detail);
     }
@@ -202,12 +202,16 @@ export class ModelChanges {
         members: { field: "from" },
       });
     }
-    return able.filter(({ backend }) => mayHold(backend, source));
+    return eligible.filter(({ backend }) => mayHold(backend, source));
   }
 
   /** Narrows the backends to those that have all blobs of a create request. */
-  async #withBlobs(able: readonly Inventory[], fields: Fields, { id }: FastifyRequest): Promise<readonly Inventory[]> {
-    let remaining = able;
+  async #withBlobs(
+    eligible: readonly Inventory[],
+    fields: Fields,
+    { id }: FastifyRequest,
+  ): Promise<readonly Inventory[]> {
+    let remaining = eligible;
     for (const field of blobFields) {
       for (const [file, digest] of Object.entries((fields[field] ?? {}) as Readonly<Record<string, string>>)) {
         const found = await Promise.all(remaining.map(({ backend }) => hasBlob(this.#deps, backend, digest, id)));
@@ -224,7 +228,7 @@ export class ModelChanges {
   }
 
   /** @throws ApiProblem if the config allows the model on no backend, so that a retry cannot help */
-  #requirePlace(model: string): void {
+  #requireEligibleBackend(model: string): void {
     const backends = this.#deps.fleet.list();
     if (backends.length === 0 || backends.some((backend) => mayHold(backend, model))) return;
     throw new ApiProblem(

@@ -10,11 +10,11 @@ const rest = [
 ];
 
 test("a conversation keeps its prefix as it grows, and other conversations have different prefixes", () => {
-  const begun = chatPrefix({ messages: [system, first] });
-  assert.ok(begun !== undefined);
-  assert.equal(chatPrefix({ messages: [system, first, ...rest] }), begun);
-  assert.notEqual(chatPrefix({ messages: [first] }), begun);
-  assert.notEqual(chatPrefix({ messages: [{ ...system, content: "Be long." }, first] }), begun);
+  const initial = chatPrefix({ messages: [system, first] });
+  assert.ok(initial !== undefined);
+  assert.equal(chatPrefix({ messages: [system, first, ...rest] }), initial);
+  assert.notEqual(chatPrefix({ messages: [first] }), initial);
+  assert.notEqual(chatPrefix({ messages: [{ ...system, content: "Be long." }, first] }), initial);
   assert.equal(chatPrefix({ messages: [system] }), undefined);
   assert.equal(chatPrefix({}), undefined);
   const parts = [{ role: "user", content: [{ type: "text", text: "hi" }] }];

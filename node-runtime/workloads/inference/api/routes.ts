@@ -22,7 +22,7 @@ const apiOwners = { ollama: "Ollama", openai: "OpenAI", anthropic: "Anthropic" }
 function addModelRoutes(app: FastifyInstance, apiStyle: ApiStyle, deps: InferenceApiDeps): void {
   const api = apiStyle.name;
   registerApiHooks(app, apiStyle, deps);
-  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.watch);
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.sweeper);
   for (const route of modelRoutes.filter(({ style }) => style.name === api)) {
     const { style, summary, streams } = route;
     const path = route.path.slice(app.prefix.length);
@@ -106,7 +106,7 @@ function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
       documented: { body: describeBody(fieldTables.show, []) },
     }),
     async (request, reply) => {
-      const { backend, answer: response } = await retryIfUnknown(deps, () => changes.show(request));
+      const { backend, response } = await retryIfUnknown(deps, () => changes.show(request));
       const origin = { backend, queueMilliseconds: 0, gatewayMilliseconds: 0 };
       const headers = responseHeaders(request.id, response.contentType, origin);
       for (let index = 0; index < headers.length; index += 2) {

@@ -26,14 +26,14 @@ export function backendsForPull(inventories: readonly Inventory[], model: string
 
 /**
  * Returns the holders of a model, and further backends up to the desired number of copies.
- * @param able the backends that have what the model is created from
+ * @param eligible the backends that have what the model is created from
  * @throws ApiProblem if there are none
  */
-export function backendsForCreate(able: readonly Inventory[], model: string, copies: number): Targets {
-  const holders = able.filter((inventory) => holds(inventory, model)).map(toBackend);
-  const chosen = spread(able.map(toBackend), holders, model, copies);
+export function backendsForCreate(eligible: readonly Inventory[], model: string, copies: number): Targets {
+  const holders = eligible.filter((inventory) => holds(inventory, model)).map(toBackend);
+  const chosen = spread(eligible.map(toBackend), holders, model, copies);
   const targets = sortBackends([...new Set([...holders, ...chosen])], model);
-  return requireSome(targets.length > 0 ? targets : able.slice(0, 1).map(toBackend));
+  return requireSome(targets.length > 0 ? targets : eligible.slice(0, 1).map(toBackend));
 }
 
 /**

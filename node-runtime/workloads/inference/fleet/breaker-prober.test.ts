@@ -9,7 +9,7 @@ test("probes even if the timer fires early and the clock then catches up", (t) =
   let reads = 0;
   const state = () => ((reads += 1) <= 2 ? "open" : "half-open");
   const backend = {
-    askedForProbes: true,
+    probedByHealthCheck: true,
     probeAt: 100,
     get breaker() {
       return state();

@@ -20,7 +20,7 @@ export class BreakerProber {
   schedule(backend: LiveBackend): void {
     clearTimeout(this.#timers.get(backend));
     this.#timers.delete(backend);
-    if (this.#stop.signal.aborted || backend.breaker === "closed" || !backend.askedForProbes) return;
+    if (this.#stop.signal.aborted || backend.breaker === "closed" || !backend.probedByHealthCheck) return;
     const wait = Math.max(0, backend.probeAt - this.#options.now());
     const timer = setTimeout(() => {
       this.#timers.delete(backend);

@@ -14,7 +14,7 @@ describe("a circuit breaker", () => {
     assert.equal(breaker.state(1_000), "half-open");
     assert.equal(breaker.beginProbe(1_000), true);
     assert.equal(breaker.beginProbe(1_000), false);
-    assert.equal(breaker.succeed(false), false, "an answer from before says nothing");
+    assert.equal(breaker.succeed(false), false, "an earlier response does not count");
     assert.equal(breaker.succeed(true), true);
     assert.equal(breaker.state(1_000), "closed");
   });

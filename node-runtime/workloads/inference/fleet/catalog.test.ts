@@ -9,7 +9,7 @@ function served(...words: string[]): string | undefined {
     const [digest = "", state] = word.split(" ");
     const modifiedAt = digest === "new" ? "2026-02-01T00:00:00Z" : "2026-01-01T00:00:00Z";
     const models = [{ ...modelCopy("m:1"), digest, modifiedAt }];
-    const backend = liveBackend(`node-${index}/local`, { differs: { models, healthy: state !== "down" } });
+    const backend = liveBackend(`node-${index}/local`, { overrides: { models, healthy: state !== "down" } });
     return Object.assign(backend, { draining: state === "drained" });
   });
   return buildCatalog(backends).get("m:1")?.served.digest;
@@ -28,7 +28,7 @@ test("returns to an old build after a drain, but not after an outage", () => {
 
 test("treats spellings of one name as one model, and two names with one digest as two", () => {
   const backends = ["Llama:1B", "llama:1b", "mine:1"].map((name, index) =>
-    liveBackend(`node-${index}/local`, { differs: { models: [{ ...modelCopy(name), digest: "same" }] } }),
+    liveBackend(`node-${index}/local`, { overrides: { models: [{ ...modelCopy(name), digest: "same" }] } }),
   );
   assert.deepEqual(
     [...buildCatalog(backends)].map(([name, { holders }]) => [name, holders.length]),

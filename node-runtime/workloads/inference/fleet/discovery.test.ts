@@ -31,7 +31,7 @@ async function startNode(t: TestContext, store: Store, nodeId: string, peer: { u
   const app = fastify({ forceCloseConnections: true });
   discovery.routes(app);
   t.after(() => app.close());
-  const polls = () => stub.asked.filter((path) => path === "/api/tags").length;
+  const polls = () => stub.received.filter((path) => path === "/api/tags").length;
   return { stub, fleet, discovery, polls, url: await app.listen({ port: 0, host: "127.0.0.1" }) };
 }
 

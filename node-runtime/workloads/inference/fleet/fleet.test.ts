@@ -14,7 +14,7 @@ import {
   waitForFleet,
 } from "./testing/fixtures.ts";
 
-const answered = { kind: "answered", firstTokenMilliseconds: 5 } as const;
+const succeeded = { kind: "succeeded", firstTokenMilliseconds: 5 } as const;
 const unreachable = { kind: "unreachable" } as const;
 
 function settingsWith(url: string, more: Record<string, unknown> = {}) {
@@ -64,15 +64,15 @@ describe("fleets on one store", () => {
 
   it("report changes after a refresh, and nothing if nothing changed", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
-    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const stub = await startStubOllama(test);
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url) });
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
     await waitForFleet(two, () => two.models().includes("llama3:latest"));
     await one.refresh("local");
     const before = await store.get(`${backendsPrefix}node-1/local`);
     await one.refresh("local");
-    standIn.tags.push(tagEntry("new:latest"));
+    stub.tags.push(tagEntry("new:latest"));
     const seen = waitForFleet(two, () => two.models().includes("new:latest"));
     await one.refresh("local");
     assert.deepEqual(one.models(), ["llama3:latest", "new:latest"], "known when the refresh is over");
@@ -83,8 +83,8 @@ describe("fleets on one store", () => {
 
   it("withdraw their announcements when they stop", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
-    const { fleet: one, stop } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const stub = await startStubOllama(test);
+    const { fleet: one, stop } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url) });
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
     await waitForFleet(two, () => two.list().length === 1);
@@ -95,12 +95,12 @@ describe("fleets on one store", () => {
 
   it("list a lost node's backends as unhealthy for ten minutes, and restore them when it returns", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
+    const stub = await startStubOllama(test);
     let time = 1_700_000_000_000;
     const now = () => time;
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none, now });
     await two.start();
-    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url), now });
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url), now });
     await one.start();
     await waitForFleet(two, () => two.find("node-1/local")?.healthy === true);
     // Simulates lease expiry, bypassing the announcer.
@@ -109,7 +109,7 @@ describe("fleets on one store", () => {
     const gone = two.find("node-1/local");
     assert.deepEqual([gone?.healthy, gone?.reason], [false, "its node is down"]);
     assert.deepEqual(two.models(), ["llama3:latest"]);
-    standIn.tags.push(tagEntry("new:latest"));
+    stub.tags.push(tagEntry("new:latest"));
     await one.refresh("local");
     await waitForFleet(two, () => two.find("node-1/local")?.gone === false);
     assert.equal(two.find("node-1/local"), gone, "what was learnt of it is kept");
@@ -121,7 +121,7 @@ describe("fleets on one store", () => {
 
   it("announce again after losing the lease", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
+    const stub = await startStubOllama(test);
     const leases: string[] = [];
     const watched: Store = Object.assign(Object.create(store) as Store, {
       grantLease: async (ttl: number) => {
@@ -135,7 +135,7 @@ describe("fleets on one store", () => {
     }
     const { fleet: one } = createFleet(test, watched, {
       nodeId: "node-1",
-      settings: settingsWith(standIn.url),
+      settings: settingsWith(stub.url),
       leaseMilliseconds: 1_500,
     });
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
@@ -149,8 +149,8 @@ describe("fleets on one store", () => {
 
   it("apply drains requested on any node", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
-    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const stub = await startStubOllama(test);
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url) });
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
     await waitForFleet(two, () => two.list().length === 1);
@@ -197,7 +197,7 @@ describe("fleets on one store", () => {
 
 describe("a fleet", () => {
   it("keeps working without the store", async (test) => {
-    const standIn = await startStubOllama(test);
+    const stub = await startStubOllama(test);
     const fail = () => Promise.reject(new StoreUnavailableError("no quorum", "not-applied"));
     const store = {
       range: fail,
@@ -209,7 +209,7 @@ describe("a fleet", () => {
         throw new StoreUnavailableError("no quorum", "not-applied");
       },
     };
-    const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url) });
     await fleet.start();
     assert.deepEqual(
       fleet.holders("llama3:latest").map(({ id, healthy }) => [id, healthy]),
@@ -221,12 +221,12 @@ describe("a fleet", () => {
 
   it("polls immediately after a failed request, and closes the breaker when the probe succeeds", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
-    const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const stub = await startStubOllama(test);
+    const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url) });
     await fleet.start();
     const backend = fleet.find("node-1/local");
     assert.ok(backend);
-    await standIn.stop();
+    await stub.stop();
     backend.end(unreachable, backend.begin(runner("llama3:latest")));
     assert.equal(backend.breaker, "open");
     await waitForFleet(fleet, () => !backend.healthy);
@@ -234,20 +234,20 @@ describe("a fleet", () => {
     const text = await metrics.text();
     assert.match(text, /ollama_inference_backend_healthy\{backend="node-1\/local"\} 0/);
     assert.match(text, /ollama_inference_breaker_open\{backend="node-1\/local"\} (1|0\.5)/);
-    await standIn.start();
+    await stub.start();
     await waitForFleet(fleet, () => backend.healthy && backend.breaker === "closed");
     assert.match(await metrics.text(), /ollama_inference_breaker_open\{backend="node-1\/local"\} 0\n/);
   });
 
   it("counts the model loads that it observes, and reports loaded models", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
-    const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const stub = await startStubOllama(test);
+    const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(stub.url) });
     await fleet.start();
-    standIn.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
+    stub.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
     const backend = fleet.find("node-1/local");
     assert.ok(backend);
-    backend.end(answered, backend.begin(runner("llama3:latest")));
+    backend.end(succeeded, backend.begin(runner("llama3:latest")));
     await waitForFleet(fleet, () => backend.findCopy("llama3:latest")?.loaded !== null);
     const text = await metrics.text();
     assert.match(text, /ollama_inference_model_loads_total\{model="llama3:latest"\} 1/);
@@ -272,20 +272,20 @@ describe("a fleet", () => {
 
   it("accepts no more forwarded requests than its backend can handle", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStubOllama(test);
-    const settings = testSettings({ backends: [{ name: "local", url: standIn.url, max_concurrent: 2 }] });
+    const stub = await startStubOllama(test);
+    const settings = testSettings({ backends: [{ name: "local", url: stub.url, max_concurrent: 2 }] });
     const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: () => settings });
     await fleet.start();
     fleet.find("node-1/local")?.begin(runner("llama3:latest"));
-    const place = fleet.acquireSlot("local", runner("llama3:latest"));
-    assert.equal(place?.load, 2);
+    const schedule = fleet.acquireSlot("local", runner("llama3:latest"));
+    assert.equal(schedule?.load, 2);
     assert.equal(fleet.acquireSlot("local", runner("llama3:latest")), undefined);
     assert.equal(fleet.acquireSlot("other", runner("llama3:latest")), undefined);
-    place.recordChunk();
+    schedule.recordChunk();
     let rooms = 0;
     fleet.onSlotFreed(() => (rooms += 1));
-    place.release(answered);
-    place.release(answered);
+    schedule.release(succeeded);
+    schedule.release(succeeded);
     assert.equal(rooms, 1);
     assert.equal(fleet.find("node-1/local")?.load, 1);
   });

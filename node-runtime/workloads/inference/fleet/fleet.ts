@@ -174,7 +174,7 @@ export class ClusterFleet implements Fleet {
     if (active === undefined) return undefined;
     let released = false;
     return {
-      load: backend.inFlight + backend.passedOn,
+      load: backend.inFlight + backend.forwarded,
       recordChunk: () => {
         backend.recordChunk(active);
       },
@@ -298,7 +298,7 @@ export class ClusterFleet implements Fleet {
       if (known?.update(announced, local) === true && announced.healthy) recovered.push(backend);
       backend.gone = gone;
       backend.draining = ids.some((id) => this.#drains.has(id));
-      backend.askedForProbes = local || announced.via === "direct" || this.#options.probeThroughNode !== undefined;
+      backend.probedByHealthCheck = local || announced.via === "direct" || this.#options.probeThroughNode !== undefined;
       for (const id of ids) byId.set(id, backend);
       return backend;
     });

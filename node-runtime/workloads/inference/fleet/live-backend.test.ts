@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { DecayingAverage } from "./breaker.ts";
 import { announcedBackend, liveBackend, modelCopy, runner, testSettings, type TestClock } from "./testing/fixtures.ts";
 
-const answered = (firstTokenMilliseconds: number | null = null) =>
-  ({ kind: "answered", firstTokenMilliseconds }) as const;
+const succeeded = (firstTokenMilliseconds: number | null = null) =>
+  ({ kind: "succeeded", firstTokenMilliseconds }) as const;
 
 describe("the latency of a backend", () => {
   it("is an average in which an observation's weight halves with each half-life", () => {
@@ -21,7 +21,7 @@ describe("the latency of a backend", () => {
 
   it("is measured only from successful responses", () => {
     const backend = liveBackend("node-1/local");
-    backend.end(answered(80), backend.begin(runner("llama3:latest")));
+    backend.end(succeeded(80), backend.begin(runner("llama3:latest")));
     backend.end({ kind: "neutral" }, backend.begin(runner("llama3:latest")));
     backend.end({ kind: "model-failed" }, backend.begin(runner("llama3:latest")));
     assert.equal(backend.latencyMilliseconds, 80);
@@ -83,14 +83,14 @@ describe("the breaker of a backend", () => {
     assert.equal(backend.admits(0), false);
     clock.time = 1_000;
     assert.equal(backend.admits(1_000), false);
-    backend.askedForProbes = false;
+    backend.probedByHealthCheck = false;
     assert.equal(backend.admits(1_000), true);
     const probe = backend.begin(runner("m"));
     assert.equal(probe.probe, true);
     assert.equal(backend.admits(1_000), false, "one probe is enough");
     backend.end({ kind: "neutral" }, probe);
-    assert.equal(backend.admits(1_000), true, "it said nothing: another one");
-    backend.end(answered(), backend.begin(runner("m")));
+    assert.equal(backend.admits(1_000), true, "an inconclusive probe allows another");
+    backend.end(succeeded(), backend.begin(runner("m")));
     assert.equal(backend.breaker, "closed");
   });
 
@@ -106,7 +106,7 @@ describe("the breaker of a backend", () => {
 describe("the load of a backend", () => {
   it("is the sum of this node's requests, forwarded requests and, for a while, the load that its node reported", () => {
     const clock: TestClock = { time: 0 };
-    const backend = liveBackend("node-1/local", { now: () => clock.time, differs: { maxConcurrent: 2 } });
+    const backend = liveBackend("node-1/local", { now: () => clock.time, overrides: { maxConcurrent: 2 } });
     backend.begin(runner("m"));
     backend.reportLoad(5);
     assert.equal(backend.load, 5);
@@ -114,11 +114,11 @@ describe("the load of a backend", () => {
     assert.equal(backend.busyUntil, 100, "but it is left alone for a moment");
     clock.time = 5_000;
     assert.equal(backend.load, 1);
-    const passedOn = backend.beginForwarded(runner("m"));
-    assert.ok(passedOn);
+    const forwarded = backend.beginForwarded(runner("m"));
+    assert.ok(forwarded);
     assert.equal(backend.load, 2);
     assert.equal(backend.beginForwarded(runner("m")), undefined, "it works on as many as it can");
-    backend.end(answered(), passedOn);
+    backend.end(succeeded(), forwarded);
     assert.ok(backend.beginForwarded(runner("m")));
   });
 
@@ -132,7 +132,7 @@ describe("the load of a backend", () => {
     clock.time = 100;
     backend.begin(runner("m"));
     assert.equal(backend.busyUntil, 200);
-    backend.end(answered(), second);
+    backend.end(succeeded(), second);
     assert.equal(backend.busyUntil, 0);
     assert.equal(backend.breaker, "closed");
   });
@@ -142,17 +142,17 @@ describe("a model", () => {
   it("counts as loaded from a response until the next health check is due", () => {
     const clock: TestClock = { time: 0 };
     let notifications = 0;
-    const differs = { models: [modelCopy("a:latest"), modelCopy("b:latest", true)] };
+    const overrides = { models: [modelCopy("a:latest"), modelCopy("b:latest", true)] };
     const backend = liveBackend("node-1/local", {
-      differs,
+      overrides,
       now: () => clock.time,
       events: { loaded: () => (notifications += 1) },
     });
     assert.equal(backend.memory.isLoaded(runner("a:latest"), 0), false);
     assert.equal(backend.memory.isLoaded(runner("b:latest"), 0), true);
-    backend.end(answered(), backend.begin(runner("a:latest")));
-    backend.end(answered(), backend.begin(runner("a:latest")));
-    backend.end(answered(), backend.begin(runner("b:latest")));
+    backend.end(succeeded(), backend.begin(runner("a:latest")));
+    backend.end(succeeded(), backend.begin(runner("a:latest")));
+    backend.end(succeeded(), backend.begin(runner("b:latest")));
     assert.equal(backend.memory.isLoaded(runner("a:latest"), 29_999), true);
     assert.equal(backend.memory.isLoaded(runner("a:latest"), 30_000), false);
     assert.equal(notifications, 1);

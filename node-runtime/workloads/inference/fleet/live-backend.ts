@@ -43,14 +43,14 @@ export interface BackendEvents {
 
 export interface ActiveRequest {
   readonly runner: Runner;
-  readonly beganAt: number;
+  readonly sentAt: number;
   /** Whether another node forwarded it. */
-  readonly passedOn: boolean;
+  readonly forwarded: boolean;
   /** Whether it is the probe of a half-open breaker. */
   readonly probe: boolean;
   /** The model load that it waits for. */
   readonly load: ModelLoad | undefined;
-  heard: boolean;
+  hasResponded: boolean;
 }
 
 interface LiveBackendOptions {
@@ -86,16 +86,16 @@ export class LiveBackend implements Backend {
   gone = false;
   inFlight = 0;
   /** In-flight requests that this node forwards for other nodes; always 0 for remote backends. */
-  passedOn = 0;
+  forwarded = 0;
   /** Its position in the weighted round robin. */
   turn = 0;
   /** Hash of the server, the same on all nodes. */
   hash = 0;
   /** Whether health checks serve as probes. Otherwise a client request does. */
-  askedForProbes = true;
+  probedByHealthCheck = true;
   readonly memory = new LoadedModels();
   readonly failures = new ModelFailures();
-  readonly silence = new StallDetector();
+  readonly stallDetector = new StallDetector();
 
   readonly #settings: () => InferenceSettings;
   readonly #now: () => number;
@@ -161,7 +161,7 @@ export class LiveBackend implements Backend {
 
   /** {@link load} for callers that already have the time. */
   loadAt(now: number): number {
-    return this.inFlight + this.passedOn + (now < this.#othersUntil ? this.#othersLoad : 0);
+    return this.inFlight + this.forwarded + (now < this.#othersUntil ? this.#othersLoad : 0);
   }
 
   /** Exponentially weighted time to first token; null before the first response. */
@@ -192,7 +192,7 @@ export class LiveBackend implements Backend {
 
   /** Whether it is at capacity, counting only requests that go through this node. */
   get full(): boolean {
-    return this.inFlight + this.passedOn >= this.maxConcurrent;
+    return this.inFlight + this.forwarded >= this.maxConcurrent;
   }
 
   findCopy(model: string): ModelCopy | undefined {
@@ -210,7 +210,7 @@ export class LiveBackend implements Backend {
 
   /** Whether it passes health checks but does not respond to requests. */
   get isHung(): boolean {
-    return this.silence.isHung(this.#now(), this.#settings().breaker.silence);
+    return this.stallDetector.isHung(this.#now(), this.#settings().breaker.silence);
   }
 
   /** The status, 401 or 403, with which it has recently denied a request. */
@@ -237,13 +237,13 @@ export class LiveBackend implements Backend {
 
   /** Returns whether a health check is about to decide if the backend is up. */
   awaitsProbe(now: number): boolean {
-    return this.askedForProbes && this.#breaker.state(now) === "half-open" && this.#settings().breaker.enabled;
+    return this.probedByHealthCheck && this.#breaker.state(now) === "half-open" && this.#settings().breaker.enabled;
   }
 
   admits(now: number): boolean {
     const state = this.#breaker.state(now);
     if (state === "closed" || !this.#settings().breaker.enabled) return true;
-    return state === "half-open" && !this.askedForProbes && this.#breaker.canProbe(now);
+    return state === "half-open" && !this.probedByHealthCheck && this.#breaker.canProbe(now);
   }
 
   /** Starts tracking a request from this node. */
@@ -262,23 +262,30 @@ export class LiveBackend implements Backend {
   beginForwarded(runner: Runner): ActiveRequest | undefined {
     const now = this.#now();
     if (this.full || this.memory.mustWait(runner, now)) return undefined;
-    this.passedOn += 1;
+    this.forwarded += 1;
     return this.#track(runner, now, true);
   }
 
-  #track(runner: Runner, now: number, passedOn: boolean): ActiveRequest {
-    this.silence.begin(now);
+  #track(runner: Runner, now: number, forwarded: boolean): ActiveRequest {
+    this.stallDetector.begin(now);
     const load = this.memory.joinLoad(runner, now);
     if (load !== undefined) this.#events.loading(this);
-    return { runner, beganAt: now, passedOn, probe: !passedOn && this.#breaker.beginProbe(now), load, heard: false };
+    return {
+      runner,
+      sentAt: now,
+      forwarded,
+      probe: !forwarded && this.#breaker.beginProbe(now),
+      load,
+      hasResponded: false,
+    };
   }
 
   /** Records a chunk of a successful response. */
   recordChunk(active: ActiveRequest): void {
     const now = this.#now();
-    this.silence.recordChunk(now, active.heard || active.load === undefined);
-    if (active.heard) return;
-    active.heard = true;
+    this.stallDetector.recordChunk(now, active.hasResponded || active.load === undefined);
+    if (active.hasResponded) return;
+    active.hasResponded = true;
     this.memory.markLoaded(active.runner, now, this.#assumeLoadedFor);
     if (active.load === undefined) return;
     // The response arrives before its node announces that the load has finished.
@@ -288,8 +295,8 @@ export class LiveBackend implements Backend {
   }
 
   end(outcome: Outcome, active: ActiveRequest): void {
-    if (outcome.kind === "answered" && !active.heard) this.recordChunk(active);
-    if (active.passedOn) this.passedOn -= 1;
+    if (outcome.kind === "succeeded" && !active.hasResponded) this.recordChunk(active);
+    if (active.forwarded) this.forwarded -= 1;
     else this.inFlight -= 1;
     if (active.load !== undefined) {
       this.memory.leaveLoad(active.load);
@@ -299,12 +306,12 @@ export class LiveBackend implements Backend {
     this.#events.slotFreed(this);
   }
 
-  #recordOutcome(outcome: Outcome, { runner, beganAt, probe }: ActiveRequest): void {
+  #recordOutcome(outcome: Outcome, { runner, sentAt, probe }: ActiveRequest): void {
     const { breaker, latency } = this.#settings();
     const now = this.#now();
-    this.silence.end(now, breaker.silence);
+    this.stallDetector.end(now, breaker.silence);
     switch (outcome.kind) {
-      case "answered":
+      case "succeeded":
         this.#pauseFor(0, 0);
         if (outcome.firstTokenMilliseconds !== null) {
           this.#latency.observe(outcome.firstTokenMilliseconds, now, latency.halfLife);
@@ -314,17 +321,17 @@ export class LiveBackend implements Backend {
         return;
       case "unreachable":
       case "dropped": {
-        if (outcome.kind === "dropped") this.failures.fail(runner, beganAt, now, breaker);
+        if (outcome.kind === "dropped") this.failures.fail(runner, sentAt, now, breaker);
         // Requests that were in flight when the breaker opened add no information.
         if (!this.#breaker.trip(now, probe, breaker) && breaker.enabled) return;
         // One dropped connection proves little, so probe immediately to see if the server is down.
-        if (outcome.kind === "dropped" && this.askedForProbes) this.#breaker.allowProbeNow(now);
+        if (outcome.kind === "dropped" && this.probedByHealthCheck) this.#breaker.allowProbeNow(now);
         this.#events.breakerChanged(this);
         this.#events.requestFailed(this, "unreachable");
         return;
       }
       case "model-failed":
-        this.failures.fail(runner, beganAt, now, breaker, outcome.loadError);
+        this.failures.fail(runner, sentAt, now, breaker, outcome.loadError);
         this.#events.requestFailed(this, "model-failed");
         break;
       // It may concern only this model or request, so the health check decides about the backend.
@@ -333,7 +340,7 @@ export class LiveBackend implements Backend {
         this.failures.avoid(runner, now, breaker);
         this.#events.requestFailed(this, "denied");
         break;
-      case "doubtful":
+      case "inconclusive":
         this.failures.avoid(runner, now, breaker);
         break;
       case "overloaded": {

@@ -15,7 +15,7 @@ interface FailureRecord extends Runner {
   count: number;
   lastAt: number;
   avoidedUntil: number;
-  refusedUntil: number;
+  blockedUntil: number;
   loadError?: string | undefined;
 }
 
@@ -33,20 +33,20 @@ export class ModelFailures {
 
   /** Returns until when the model is blocked; 0 if it never was. */
   blockedUntil(runner: Runner): number {
-    return this.#find(runner)?.refusedUntil ?? 0;
+    return this.#find(runner)?.blockedUntil ?? 0;
   }
 
   /** Lists the models that are blocked or awaiting a trial, with their load options. */
   list(now: number): Runner[] {
     return [...this.#failures.values()]
-      .filter(({ refusedUntil }) => refusedUntil > 0 && now < refusedUntil + reportGraceMilliseconds)
+      .filter(({ blockedUntil }) => blockedUntil > 0 && now < blockedUntil + reportGraceMilliseconds)
       .map(({ model, loadOptions }) => ({ model, loadOptions }));
   }
 
   /** Lists the recent load errors, even of models that are not blocked yet. */
   listLoadErrors(now: number): LoadError[] {
-    return [...this.#failures.values()].flatMap(({ model, loadOptions, loadError, avoidedUntil, refusedUntil }) => {
-      const isRecent = now < Math.max(avoidedUntil, refusedUntil) + reportGraceMilliseconds;
+    return [...this.#failures.values()].flatMap(({ model, loadOptions, loadError, avoidedUntil, blockedUntil }) => {
+      const isRecent = now < Math.max(avoidedUntil, blockedUntil) + reportGraceMilliseconds;
       return loadError !== undefined && isRecent ? [{ model, loadOptions, message: loadError }] : [];
     });
   }
@@ -62,16 +62,16 @@ export class ModelFailures {
     this.#getOrCreate(runner).avoidedUntil = now + openFor;
   }
 
-  /** @param beganAt start time of the request; concurrent failures count as one */
-  fail(runner: Runner, beganAt: number, now: number, { failures, openFor }: BreakerSettings, loadError?: string): void {
+  /** @param sentAt start time of the request; concurrent failures count as one */
+  fail(runner: Runner, sentAt: number, now: number, { failures, openFor }: BreakerSettings, loadError?: string): void {
     const known = this.#getOrCreate(runner);
     known.loadError = loadError;
     known.avoidedUntil = now + openFor;
-    if (beganAt < known.lastAt) return;
+    if (sentAt < known.lastAt) return;
     known.lastAt = now;
     known.count += 1;
     if (known.count < failures) return;
-    known.refusedUntil = now + openFor * 2 ** Math.min(maxDoublings, known.count - failures);
+    known.blockedUntil = now + openFor * 2 ** Math.min(maxDoublings, known.count - failures);
   }
 
   succeed(runner: Runner): void {
@@ -92,7 +92,7 @@ export class ModelFailures {
     const [oldest] = this.#failures.keys();
     if (oldest !== undefined && this.#failures.size >= maxEntries) this.#failures.delete(oldest);
     const { model, loadOptions } = runner;
-    const created = { model, loadOptions, count: 0, lastAt: -Infinity, avoidedUntil: 0, refusedUntil: 0 };
+    const created = { model, loadOptions, count: 0, lastAt: -Infinity, avoidedUntil: 0, blockedUntil: 0 };
     this.#failures.set(runnerKey(runner), created);
     return created;
   }

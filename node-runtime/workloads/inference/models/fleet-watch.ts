@@ -2,7 +2,7 @@
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, BackendId, Fleet } from "../types.ts";
 
-const debounceMilliseconds = 500;
+const defaultDebounceMilliseconds = 500;
 
 /**
  * @param notify called at most once per pause, and only for relevant changes
@@ -11,7 +11,7 @@ const debounceMilliseconds = 500;
 export function watchFleet(
   fleet: Pick<Fleet, "list" | "onChange">,
   notify: () => void,
-  pauseMilliseconds = debounceMilliseconds,
+  debounceMilliseconds = defaultDebounceMilliseconds,
 ): () => void {
   let timer: NodeJS.Timeout | undefined;
   let seen = fingerprint(fleet.list());
@@ -22,7 +22,7 @@ export function watchFleet(
       if (now === seen) return;
       seen = now;
       notify();
-    }, pauseMilliseconds);
+    }, debounceMilliseconds);
   });
   return () => {
     unsubscribe();

@@ -16,7 +16,7 @@ interface ModelManagerOptions extends ReplicationContext, Pick<InferenceContext,
   /** `storage.data_dir`. */
   dataDirectory: string;
   /** Debounce interval for fleet changes. */
-  pauseMilliseconds?: number;
+  debounceMilliseconds?: number;
 }
 
 export type ModelManager = ReturnType<typeof createModelManager>;
@@ -34,7 +34,7 @@ export function createModelManager(options: ModelManagerOptions) {
   const diskSpace = new DiskSpaceTracker(context);
   const offers = new BlockOffers(context);
   const metrics = registerCopyMetrics(options.metrics, () => replicator.wanted);
-  const replicator: ModelReplicator = new ModelReplicator({ ...context, locks, room: diskSpace, offers, metrics });
+  const replicator: ModelReplicator = new ModelReplicator({ ...context, locks, diskSpace, offers, metrics });
   const operations = new ModelOperations(options.client);
   const preloader = new Preloader({ ...context, load: (...request) => operations.load(...request) });
   const wake = (): void => {
@@ -53,7 +53,7 @@ export function createModelManager(options: ModelManagerOptions) {
       diskSpace.start();
       replicator.start();
       preloader.start();
-      unwatch = watchFleet(fleet, wake, options.pauseMilliseconds);
+      unwatch = watchFleet(fleet, wake, options.debounceMilliseconds);
     },
     /** Resolves when all background work has stopped. */
     stop: async (): Promise<void> => {
@@ -69,7 +69,7 @@ export function createModelManager(options: ModelManagerOptions) {
     wake,
     locks,
     /** Returns why a copy of a model cannot be created; undefined if nothing prevents it. */
-    findObstacle: (model: string): string | undefined => replicator.stuck.get(modelKey(model)),
+    findObstacle: (model: string): string | undefined => replicator.obstacles.get(modelKey(model)),
     wantedCopies: (model: string): number => replicator.wanted.get(model) ?? 0,
   };
 }

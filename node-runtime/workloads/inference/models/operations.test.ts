@@ -15,12 +15,12 @@ const operations = new ModelOperations(new BackendClient(undefined));
  * @returns the server's URL and the recorded requests
  */
 async function serve(t: TestContext, responses: Record<string, [number, string]>) {
-  const asked: string[] = [];
+  const received: string[] = [];
   const server = createServer((request, response) => {
     let body = "";
     request.on("data", (part: Buffer) => (body += part.toString()));
     request.on("end", () => {
-      asked.push(`${request.method ?? ""} ${request.url ?? ""} ${body}`);
+      received.push(`${request.method ?? ""} ${request.url ?? ""} ${body}`);
       const [status, text] = responses[request.url ?? ""] ?? [500, "?"];
       response.writeHead(status).end(text);
     });
@@ -28,25 +28,25 @@ async function serve(t: TestContext, responses: Record<string, [number, string]>
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close());
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, asked };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, received };
 }
 
 test("loads an embedding-only model with an empty embed request", async (t) => {
-  const { url, asked } = await serve(t, {
+  const { url, received } = await serve(t, {
     "/api/generate": [400, '{"error":"\\"m\\" does not support generate"}'],
     "/api/embed": [200, "{}"],
   });
   await operations.load(url, "m", "forever", never);
-  assert.deepEqual(asked, [
+  assert.deepEqual(received, [
     'POST /api/generate {"model":"m","keep_alive":-1,"stream":false}',
     'POST /api/embed {"model":"m","keep_alive":-1,"stream":false,"input":""}',
   ]);
 });
 
 test("sends the keep-alive in seconds", async (t) => {
-  const { url, asked } = await serve(t, { "/api/generate": [200, "{}"] });
+  const { url, received } = await serve(t, { "/api/generate": [200, "{}"] });
   await operations.load(url, "m", 300, never);
-  assert.deepEqual(asked, ['POST /api/generate {"model":"m","keep_alive":"300s","stream":false}']);
+  assert.deepEqual(received, ['POST /api/generate {"model":"m","keep_alive":"300s","stream":false}']);
 });
 
 test("reports Ollama's own errors, whether they arrive as a status or in the stream", async (t) => {

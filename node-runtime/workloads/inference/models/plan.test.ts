@@ -29,13 +29,13 @@ function plan(overrides: Partial<CopyPlanInput>) {
 const first = fakeBackend("node-1/local", { models: [fakeCopy("tiny:latest")] });
 
 test("fetches a second copy as blocks from the node that has the first", () => {
-  const { needs, wanted } = plan({ backends: [first, fakeBackend("node-2/local")] });
-  assert.deepEqual(needs, [
+  const { copies, wanted } = plan({ backends: [first, fakeBackend("node-2/local")] });
+  assert.deepEqual(copies, [
     {
       backend: own,
       model: "tiny:latest",
       digest: older,
-      way: {
+      method: {
         kind: "blocks",
         modelsDirectory: "/models",
         sources: [{ nodeId: "node-1", nodeUrl: "http://node-1:8080" }],
@@ -49,8 +49,8 @@ test("pulls a model only if a client pulled it or the operator opted in, and oth
   const outcome = (change: ModelCopy["change"], options: Partial<CopyPlanInput["pulls"]> = {}): string | undefined => {
     const models = [fakeCopy("tiny:latest", change === undefined ? {} : { change })];
     const backends = [{ ...first, models, offersBlocks: false }, fakeBackend("node-2/local")];
-    const { needs, stuck } = plan({ backends, pulls: { ...pulls, ...options } });
-    return needs[0]?.way.kind ?? stuck.get("tiny:latest");
+    const { copies, obstacles } = plan({ backends, pulls: { ...pulls, ...options } });
+    return copies[0]?.method.kind ?? obstacles.get("tiny:latest");
   };
   const [pulled, created] = [true, false].map((flag) => ({ build: older, pulled: flag }));
   assert.equal(outcome(pulled), "pull");
@@ -72,7 +72,7 @@ test("replaces a superseded copy even if it is surplus or dated later, but never
   const old = { ...fakeCopy("tiny:latest", { digest: newer, modifiedAt: "2030-01-01T00:00:00Z" }), deleted: false };
   const backends = [current, fakeBackend("node-2/local", { superseded: [old] })];
   assert.deepEqual(
-    plan({ backends, factor: 1 }).needs.map(({ digest }) => digest),
+    plan({ backends, factor: 1 }).copies.map(({ digest }) => digest),
     [older],
   );
   for (const input of [
@@ -81,26 +81,26 @@ test("replaces a superseded copy even if it is surplus or dated later, but never
     { isSuperseded: () => true },
     { backends: backends.slice(1) },
   ]) {
-    const { needs, deletions } = plan({ backends, ...input });
-    assert.deepEqual([needs, deletions], [[], []]);
+    const { copies, deletions } = plan({ backends, ...input });
+    assert.deepEqual([copies, deletions], [[], []]);
   }
 });
 
 test("treats the digests of one change as one build, and a direct change as newer", () => {
   const change = { build: older, pulled: false };
   const second = fakeBackend("node-2/local", { models: [fakeCopy("tiny:latest", { change })] });
-  const needs = (overrides: Partial<ModelCopy>): string[] => {
+  const copies = (overrides: Partial<ModelCopy>): string[] => {
     const backends = [{ ...first, models: [fakeCopy("tiny:latest", { digest: newer, ...overrides })] }, second];
-    return plan({ backends }).needs.map(({ digest }) => digest);
+    return plan({ backends }).copies.map(({ digest }) => digest);
   };
-  assert.deepEqual(needs({ change, modifiedAt: "2030-01-01T00:00:00Z" }), []);
-  assert.deepEqual(needs({ modifiedAt: "2001-01-01T00:00:00Z" }), [newer]);
+  assert.deepEqual(copies({ change, modifiedAt: "2030-01-01T00:00:00Z" }), []);
+  assert.deepEqual(copies({ modifiedAt: "2001-01-01T00:00:00Z" }), [newer]);
 });
 
 test("ignores OpenAI-compatible backends, and those whose filter excludes the model", () => {
   for (const state of [{ api: "openai" }, { filter: { include: [], exclude: ["tiny"] } }] as const) {
-    const { needs, wanted, stuck } = plan({ backends: [first, fakeBackend("node-2/local", state)] });
-    assert.deepEqual([needs, [...wanted], stuck.size], [[], [["tiny:latest", 1]], 0]);
+    const { copies, wanted, obstacles } = plan({ backends: [first, fakeBackend("node-2/local", state)] });
+    assert.deepEqual([copies, [...wanted], obstacles.size], [[], [["tiny:latest", 1]], 0]);
   }
   assert.equal(plan({ backends: [{ ...first, api: "openai" }, fakeBackend("node-2/local")] }).wanted.size, 0);
 });
@@ -110,28 +110,30 @@ test("replaces an older version with the newest, but never by a pull", () => {
   const latest = { digest: newer, modifiedAt: "2026-02-01T00:00:00Z" };
   const backends = [fakeBackend("node-1/local", { models: [fakeCopy("tiny:latest", latest)] }), outdated];
   assert.deepEqual(
-    plan({ backends }).needs.map(({ digest, way }) => [digest, way.kind]),
+    plan({ backends }).copies.map(({ digest, method }) => [digest, method.kind]),
     [[newer, "blocks"]],
   );
   const without = backends.map((backend) => ({ ...backend, offersBlocks: false }));
-  assert.deepEqual(plan({ backends: without }).needs, []);
-  assert.equal(plan({ backends: without }).stuck.size, 1);
+  assert.deepEqual(plan({ backends: without }).copies, []);
+  assert.equal(plan({ backends: without }).obstacles.size, 1);
 });
 
 test("gives no copy to an unhealthy, draining or full backend", () => {
   for (const state of [{ healthy: false }, { draining: true }]) {
-    assert.deepEqual(plan({ backends: [first, fakeBackend("node-2/local", state)] }).needs, []);
+    assert.deepEqual(plan({ backends: [first, fakeBackend("node-2/local", state)] }).copies, []);
   }
-  assert.deepEqual(plan({ backends: [first, fakeBackend("node-2/local")], fits: () => false }).needs, []);
+  assert.deepEqual(plan({ backends: [first, fakeBackend("node-2/local")], fits: () => false }).copies, []);
 });
 
 test("counts the copies on a backend that is only briefly down", () => {
   const unhealthy = { ...first, healthy: false };
   const second = fakeBackend("node-3/local", { models: [fakeCopy("tiny:latest")] });
   const backends = [unhealthy, fakeBackend("node-2/local"), second];
-  assert.deepEqual(plan({ backends, inGracePeriod: () => true }).needs, []);
+  assert.deepEqual(plan({ backends, inGracePeriod: () => true }).copies, []);
   assert.deepEqual(
-    plan({ backends }).needs.map(({ way }) => (way.kind === "blocks" ? way.sources.map(({ nodeId }) => nodeId) : [])),
+    plan({ backends }).copies.map(({ method }) =>
+      method.kind === "blocks" ? method.sources.map(({ nodeId }) => nodeId) : [],
+    ),
     [["node-1", "node-3"]],
   );
 });
@@ -203,8 +205,8 @@ test("creating the desired copies leaves nothing more to do", () => {
   fc.assert(
     fc.property(fleets, factors, (fleet, factor) => {
       const chosen = desiredCopies("m:latest", factor, fleet);
-      const made = fleet.map((each) => ({ ...each, holds: chosen.has(each.id) }));
-      assert.deepEqual([...desiredCopies("m:latest", factor, made)].sort(), [...chosen].sort());
+      const replicated = fleet.map((each) => ({ ...each, holds: chosen.has(each.id) }));
+      assert.deepEqual([...desiredCopies("m:latest", factor, replicated)].sort(), [...chosen].sort());
     }),
     options,
   );

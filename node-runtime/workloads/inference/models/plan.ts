@@ -87,17 +87,17 @@ export interface PlannedCopy {
   model: string;
   digest: string;
   /** `blocks` from these sources, or `pull` from the registry. */
-  way: { kind: "blocks"; sources: readonly CopySource[]; modelsDirectory: string } | { kind: "pull" };
+  method: { kind: "blocks"; sources: readonly CopySource[]; modelsDirectory: string } | { kind: "pull" };
 }
 
 export interface CopyPlan {
-  needs: readonly PlannedCopy[];
+  copies: readonly PlannedCopy[];
   /** Copies to remove because their model was deleted. */
   deletions: readonly { backend: LocalBackend; model: string }[];
   /** Desired number of copies of each model. */
   wanted: ReadonlyMap<string, number>;
   /** Why a desired copy cannot be created on some backend of the cluster, and what to do, by `modelKey`. */
-  stuck: ReadonlyMap<string, string>;
+  obstacles: ReadonlyMap<string, string>;
 }
 
 type Holder = HeldCopy<Backend>;
@@ -105,8 +105,8 @@ type Holder = HeldCopy<Backend>;
 export function planCopies(input: CopyPlanInput): CopyPlan {
   const { own, factor, isLocked } = input;
   const backends = input.backends.filter(({ api }) => api === "ollama");
-  const needs: PlannedCopy[] = [];
-  const stuck = new Map<string, string>();
+  const copies: PlannedCopy[] = [];
+  const obstacles = new Map<string, string>();
   const wanted = new Map<string, number>();
   // A replaced copy is never removed here, because it may be all that remains if the new build is lost.
   const deletions = own.flatMap((backend) => {
@@ -141,11 +141,11 @@ export function planCopies(input: CopyPlanInput): CopyPlan {
       if (held !== undefined && getBuild(held) === getBuild(newest)) continue;
       const transfer = chooseTransfer(input, { backend, newest, holders, old, oldIsServed: held !== undefined });
       const local = own.find(({ id }) => id === backend.id);
-      if (typeof transfer === "string") stuck.set(key, `${backend.id} ${transfer}`);
-      else if (local !== undefined) needs.push(toPlannedCopy(local, model, transfer));
+      if (typeof transfer === "string") obstacles.set(key, `${backend.id} ${transfer}`);
+      else if (local !== undefined) copies.push(toPlannedCopy(local, model, transfer));
     }
   }
-  return { needs, deletions, wanted, stuck };
+  return { copies, deletions, wanted, obstacles };
 }
 
 /** Without sources, the copy is pulled. */
@@ -157,7 +157,7 @@ interface Transfer {
 function toPlannedCopy(backend: LocalBackend, model: string, { digest, sources }: Transfer): PlannedCopy {
   const { modelsDirectory } = backend;
   const byBlocks = modelsDirectory !== null && sources.length > 0;
-  return { backend, model, digest, way: byBlocks ? { kind: "blocks", sources, modelsDirectory } : { kind: "pull" } };
+  return { backend, model, digest, method: byBlocks ? { kind: "blocks", sources, modelsDirectory } : { kind: "pull" } };
 }
 
 interface MissingCopy {

@@ -23,17 +23,17 @@ interface RecordedRequest {
 }
 
 /** Creates a replicator for node-2/local, which is an HTTP stub. node-1/local has `tiny:latest`. */
-async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { status?: number; lines: unknown[] }) {
+async function prepare(t: TestContext, respond: (received: RecordedRequest) => { status?: number; lines: unknown[] }) {
   const directory = await temporaryDirectory(t);
   const store = await openTestStore(t);
-  const asked: RecordedRequest[] = [];
+  const received: RecordedRequest[] = [];
   const server = createServer((request, response) => {
     const fixture: Buffer[] = [];
     request.on("data", (part: Buffer) => fixture.push(part));
     request.on("end", () => {
-      const question = { path: request.url ?? "", body: JSON.parse(Buffer.concat(fixture).toString()) as unknown };
-      asked.push(question);
-      const { status = 200, lines } = respond(question);
+      const recorded = { path: request.url ?? "", body: JSON.parse(Buffer.concat(fixture).toString()) as unknown };
+      received.push(recorded);
+      const { status = 200, lines } = respond(recorded);
       response.writeHead(status).end(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
     });
   });
@@ -78,7 +78,7 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
     blocksDirectory,
     records: changes,
     locks,
-    room: diskSpace,
+    diskSpace,
     offers,
     log,
     settings: () => testSettings({ pulls: { automatic: ["*"] } }),
@@ -115,16 +115,16 @@ async function prepare(t: TestContext, respond: (asked: RecordedRequest) => { st
       rounds.push(resolve);
     });
   return {
-    keeper: replicator,
+    replicator,
     fleet,
-    become: setModels,
-    asked,
+    setModels,
+    received,
     records,
     nextOutcome,
     round,
     change,
     locks,
-    pass: advanceClock,
+    advanceClock,
   };
 }
 
@@ -134,36 +134,36 @@ test("pulls a copy if no blocks are available, and retries on failure", async (t
     failures-- > 0 ? { lines: [{ status: "pulling" }, { error: "no such host" }] } : { lines: [{ status: "success" }] },
   );
   fixture.fleet.onRefresh = () => {
-    if (failures < 0) fixture.become([fakeCopy("tiny:latest")]);
+    if (failures < 0) fixture.setModels([fakeCopy("tiny:latest")]);
     return Promise.resolve();
   };
-  fixture.keeper.start();
+  fixture.replicator.start();
   assert.equal(await fixture.nextOutcome(), "pull failed");
   assert.equal(fixture.records.find(({ level }) => level === 40)?.["reason"], "no such host");
-  fixture.pass(20);
+  fixture.advanceClock(20);
   assert.equal(await fixture.nextOutcome(), "pull done");
-  assert.deepEqual(fixture.asked, Array(2).fill({ path: "/api/pull", body: { model: "tiny:latest" } }));
-  assert.equal(fixture.keeper.wanted.get("tiny:latest"), 2);
+  assert.deepEqual(fixture.received, Array(2).fill({ path: "/api/pull", body: { model: "tiny:latest" } }));
+  assert.equal(fixture.replicator.wanted.get("tiny:latest"), 2);
 });
 
 test("undoes a pull that returned a different version, and does not retry it", async (t) => {
   const fixture = await prepare(t, () => ({ lines: [{ status: "success" }] }));
   fixture.fleet.onRefresh = () => {
-    const deleted = fixture.asked.at(-1)?.path !== "/api/pull";
+    const deleted = fixture.received.at(-1)?.path !== "/api/pull";
     const modifiedAt = "2026-02-28T00:00:00Z";
-    fixture.become(deleted ? [] : [fakeCopy("tiny:latest", { digest: "b".repeat(64), modifiedAt })]);
+    fixture.setModels(deleted ? [] : [fakeCopy("tiny:latest", { digest: "b".repeat(64), modifiedAt })]);
     return Promise.resolve();
   };
   const first = fixture.round();
-  fixture.keeper.start();
+  fixture.replicator.start();
   assert.equal(await fixture.nextOutcome(), "pull failed");
   await first;
-  fixture.pass(3_600_000);
+  fixture.advanceClock(3_600_000);
   const second = fixture.round();
-  fixture.keeper.wake();
+  fixture.replicator.wake();
   await second;
   assert.deepEqual(
-    fixture.asked.map(({ path }) => path),
+    fixture.received.map(({ path }) => path),
     ["/api/pull", "/api/delete"],
   );
 });
@@ -171,25 +171,25 @@ test("undoes a pull that returned a different version, and does not retry it", a
 test("removes the copies of a deleted model", async (t) => {
   const fixture = await prepare(t, () => ({ status: 404, lines: [{ error: "model 'tiny' not found" }] }));
   await fixture.change([]);
-  fixture.become([fakeCopy("tiny:latest")]);
+  fixture.setModels([fakeCopy("tiny:latest")]);
   const round = fixture.round();
-  fixture.keeper.start();
+  fixture.replicator.start();
   await round;
-  assert.deepEqual(fixture.asked, [{ path: "/api/delete", body: { model: "tiny:latest" } }]);
+  assert.deepEqual(fixture.received, [{ path: "/api/delete", body: { model: "tiny:latest" } }]);
 });
 
 test("does not remove the build that a client created during its pull", async (t) => {
   const fixture = await prepare(t, () => ({ lines: [{ status: "success" }] }));
   fixture.fleet.onRefresh = async () => {
-    if (fixture.asked.length === 0) return;
+    if (fixture.received.length === 0) return;
     await fixture.change(["b".repeat(64)]);
-    fixture.become([fakeCopy("tiny:latest", { digest: "b".repeat(64) })]);
+    fixture.setModels([fakeCopy("tiny:latest", { digest: "b".repeat(64) })]);
   };
   const round = fixture.round();
-  fixture.keeper.start();
+  fixture.replicator.start();
   await round;
   assert.deepEqual(
-    fixture.asked.map(({ path }) => path),
+    fixture.received.map(({ path }) => path),
     ["/api/pull"],
   );
 });
@@ -198,8 +198,8 @@ test("starts no transfer during a change, even if it has not seen the lock yet",
   const fixture = await prepare(t, () => ({ lines: [{ status: "success" }] }));
   const lock = await fixture.locks.acquire("tiny", "exclusive", t.signal);
   const round = fixture.round();
-  fixture.keeper.start();
+  fixture.replicator.start();
   await round;
   await lock.release();
-  assert.deepEqual(fixture.asked, []);
+  assert.deepEqual(fixture.received, []);
 });

@@ -32,7 +32,7 @@ interface ModelReplicatorOptions extends ReplicationContext {
   localBackends: () => readonly LocalBackend[];
   blocksDirectory: string;
   locks: ChangeLocks;
-  room: DiskSpaceTracker;
+  diskSpace: DiskSpaceTracker;
   offers: BlockOffers;
   metrics: CopyMetrics;
 }
@@ -56,7 +56,7 @@ export class ModelReplicator {
   readonly #unhealthySince = new Map<BackendId, number>();
   #loop: Loop | undefined;
   #wanted: CopyPlan["wanted"] = new Map();
-  #stuck: CopyPlan["stuck"] = new Map();
+  #obstacles: CopyPlan["obstacles"] = new Map();
   #transfer: { model: string; revision: number | undefined; controller: AbortController } | undefined;
 
   constructor(options: ModelReplicatorOptions) {
@@ -72,8 +72,8 @@ export class ModelReplicator {
   }
 
   /** Why copies cannot be created, by `modelKey`, from the last plan. */
-  get stuck(): ReadonlyMap<string, string> {
-    return this.#stuck;
+  get obstacles(): ReadonlyMap<string, string> {
+    return this.#obstacles;
   }
 
   start(): void {
@@ -99,7 +99,7 @@ export class ModelReplicator {
 
   /** @returns milliseconds until the next round */
   async #round(signal: AbortSignal): Promise<number> {
-    const { records, room: diskSpace, offers, settings, blocksDirectory, localBackends, fleet } = this.#options;
+    const { records, diskSpace, offers, settings, blocksDirectory, localBackends, fleet } = this.#options;
     // Without the records, a deleted or replaced build could return.
     await Promise.all([records.ready, diskSpace.ready]);
     const isStopped = (): boolean => signal.aborted;
@@ -109,12 +109,12 @@ export class ModelReplicator {
     });
     const plan = this.#plan();
     for (const deletion of plan.deletions) await this.#delete(deletion, signal);
-    for (const need of plan.needs) {
+    for (const planned of plan.copies) {
       if (isStopped()) return Infinity;
-      await this.#copy(need, signal);
+      await this.#copy(planned, signal);
     }
     const after = this.#plan();
-    const needed = new Set(after.needs.map(({ digest }) => digest));
+    const needed = new Set(after.copies.map(({ digest }) => digest));
     // Keep partial transfers while a backend is down, so that it can resume them after a restart.
     const allHealthy = localBackends().every(({ id }) => fleet.find(id)?.healthy === true);
     await cleanUpTransfers(blocksDirectory, (digest) => !allHealthy || needed.has(digest));
@@ -124,13 +124,13 @@ export class ModelReplicator {
       .catch((error: unknown) => {
         this.#log.debug({ reason: (error as Error).message }, "cannot remove the records of old model changes");
       });
-    this.#retries.retain(after.needs.map(retryKey));
+    this.#retries.retain(after.copies.map(retryKey));
     const { updateInterval } = settings().redundancy;
     return Math.min(updateInterval, this.#retries.nextIn(), this.#graceEndsIn());
   }
 
   #plan(): CopyPlan {
-    const { settings, localBackends, fleet, room: diskSpace, records, locks, p2pEnabled } = this.#options;
+    const { settings, localBackends, fleet, diskSpace, records, locks, p2pEnabled } = this.#options;
     const { redundancy, pulls } = settings();
     const backends = fleet.list();
     this.#trackUnhealthy(backends);
@@ -150,17 +150,19 @@ export class ModelReplicator {
       inGracePeriod: ({ id }) => this.#inGracePeriod(id),
       pulls,
     });
-    for (const [model, reason] of plan.stuck) {
-      if (this.#stuck.get(model) !== reason)
+    for (const [model, reason] of plan.obstacles) {
+      if (this.#obstacles.get(model) !== reason)
         this.#log.info({ model, reason }, "cannot create a desired copy of a model");
     }
     this.#wanted = plan.wanted;
-    this.#stuck = plan.stuck;
+    this.#obstacles = plan.obstacles;
     return plan;
   }
 
-  #isPlanned(need: PlannedCopy): boolean {
-    return this.#plan().needs.some((other) => retryKey(other) === retryKey(need) && other.way.kind === need.way.kind);
+  #isPlanned(planned: PlannedCopy): boolean {
+    return this.#plan().copies.some(
+      (other) => retryKey(other) === retryKey(planned) && other.method.kind === planned.method.kind,
+    );
   }
 
   /**
@@ -175,12 +177,12 @@ export class ModelReplicator {
       throw new ModelChangedError();
   }
 
-  async #copy(need: PlannedCopy, stop: AbortSignal): Promise<void> {
+  async #copy(planned: PlannedCopy, stop: AbortSignal): Promise<void> {
     const { fleet, metrics, records } = this.#options;
-    const { backend, model, digest, way: method } = need;
-    const key = retryKey(need);
+    const { backend, model, digest, method } = planned;
+    const key = retryKey(planned);
     // The transfers before this one may have taken hours.
-    if (!this.#retries.isDue(key) || !this.#isPlanned(need)) return;
+    if (!this.#retries.isDue(key) || !this.#isPlanned(planned)) return;
     const logFields = { model, backend: backend.id, digest, way: method.kind };
     const begin = performance.now();
     const revision = records.find(model)?.revision;
@@ -190,8 +192,8 @@ export class ModelReplicator {
     try {
       await requireUnchanged();
       this.#log.info(logFields, "fetching a copy of a model");
-      if (method.kind === "blocks") await this.#fetch(need, method, requireUnchanged, signal);
-      else await this.#pull(need, requireUnchanged, signal);
+      if (method.kind === "blocks") await this.#fetch(planned, method, requireUnchanged, signal);
+      else await this.#pull(planned, requireUnchanged, signal);
       this.#retries.succeeded(key);
       metrics.transferred(method.kind, "done");
       this.#log.info({ ...logFields, ms: Math.round(performance.now() - begin) }, "fetched a copy of a model");
@@ -208,28 +210,28 @@ export class ModelReplicator {
   }
 
   async #fetch(
-    need: PlannedCopy,
-    { sources, modelsDirectory }: PlannedCopy["way"] & { kind: "blocks" },
+    planned: PlannedCopy,
+    { sources, modelsDirectory }: PlannedCopy["method"] & { kind: "blocks" },
     requireUnchanged: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
     const { metrics, fleet } = this.#options;
     const requireWanted = async (): Promise<void> => {
-      await fleet.refresh(need.backend.name);
+      await fleet.refresh(planned.backend.name);
       await requireUnchanged();
-      if (!this.#isPlanned(need)) throw new ModelChangedError();
+      if (!this.#isPlanned(planned)) throw new ModelChangedError();
     };
-    const request = { model: need.model, digest: need.digest, sources, modelsDirectory };
+    const request = { model: planned.model, digest: planned.digest, sources, modelsDirectory };
     await copyByBlocks(request, { ...this.#options, requireWanted, onBytes: metrics.received }, signal);
   }
 
   /** Pulls a copy. If the registry now has a different version, the new copy is deleted and the others are kept. */
-  async #pull(need: PlannedCopy, requireUnchanged: () => Promise<void>, signal: AbortSignal): Promise<void> {
-    const { backend, model, digest } = need;
+  async #pull(planned: PlannedCopy, requireUnchanged: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const { backend, model, digest } = planned;
     const { fleet } = this.#options;
     // The pull would overwrite a model that was added directly since the last health check.
     await fleet.refresh(backend.name);
-    if (!this.#isPlanned(need)) throw new ModelChangedError();
+    if (!this.#isPlanned(planned)) throw new ModelChangedError();
     await this.#operations.pull(backend.url, model, signal);
     await fleet.refresh(backend.name);
     const pulled = fleet.find(backend.id)?.models.find(({ name }) => name === model);

@@ -5,7 +5,7 @@ import { PlainAttempt } from "./attempt.ts";
 
 test("cancelling drains a paused response before closing it, and closes any other immediately", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const unexpected = () => assert.fail("the listener heard of it");
+  const unexpected = () => assert.fail("the listener was called");
   for (const paused of [false, true]) {
     const calls: string[] = [];
     const controller = {

@@ -21,7 +21,7 @@ export interface Delivery {
 }
 
 export interface DeliveryContext {
-  asked: ModelRequest;
+  modelRequest: ModelRequest;
   attempt: Pick<Attempt<never>, "pause" | "resume">;
   meter: TokenMeter;
   /**
@@ -39,13 +39,13 @@ export class StreamDelivery implements Delivery {
 
   constructor(context: DeliveryContext) {
     this.#context = context;
-    this.#records = new RecordSplitter(context.asked.style);
+    this.#records = new RecordSplitter(context.modelRequest.style);
   }
 
   push(chunk: Buffer): Failure | undefined {
     const data = this.#records.push(chunk);
     if (data === undefined) return undefined;
-    const error = findErrorRecord(data, this.#context.asked.style.errorStarts);
+    const error = findErrorRecord(data, this.#context.modelRequest.style.errorStarts);
     if (error !== 0) this.#forward(error === -1 ? data : data.subarray(0, error));
     return error === -1
       ? undefined
@@ -55,9 +55,11 @@ export class StreamDelivery implements Delivery {
   end(): Failure | undefined {
     // A request that only loads or unloads a model returns one record without a trailing newline.
     const rest = this.#records.flush();
-    if (rest !== undefined && (this.#context.asked.style.endsStream(rest) ?? this.#complete)) this.#forward(rest);
+    if (rest !== undefined && (this.#context.modelRequest.style.endsStream(rest) ?? this.#complete))
+      this.#forward(rest);
     // Ollama ends a stream like this if a model repeats itself, and under /v1 also after a failure.
-    if (!this.#complete) return { outcome: { kind: "doubtful" }, cause: "its stream ended without the final record" };
+    if (!this.#complete)
+      return { outcome: { kind: "inconclusive" }, cause: "its stream ended without the final record" };
     this.#raw?.end();
     return undefined;
   }
@@ -67,7 +69,7 @@ export class StreamDelivery implements Delivery {
   }
 
   #forward(data: Buffer): void {
-    const { asked: modelRequest, attempt, meter, begin } = this.#context;
+    const { modelRequest, attempt, meter, begin } = this.#context;
     this.#raw ??= begin();
     this.#complete = modelRequest.style.endsStream(data) ?? this.#complete;
     meter.push(data);
@@ -84,7 +86,7 @@ export class BufferedDelivery implements Delivery {
 
   constructor(context: DeliveryContext) {
     this.#context = context;
-    this.#vectors = context.asked.base64 ? new Base64VectorEncoder() : undefined;
+    this.#vectors = context.modelRequest.base64 ? new Base64VectorEncoder() : undefined;
   }
 
   push(chunk: Buffer): undefined {
@@ -132,7 +134,7 @@ export class ErrorDelivery implements Delivery {
   push(chunk: Buffer): Failure | undefined {
     return this.#buffer.push(chunk)
       ? undefined
-      : { outcome: { kind: "doubtful" }, cause: "its error response is too large" };
+      : { outcome: { kind: "inconclusive" }, cause: "its error response is too large" };
   }
 
   end(): Failure | undefined {

@@ -29,7 +29,7 @@ test("retries a failed load on the other backends", async (t) => {
   ]) {
     failing.handler = json({ error }, 500);
     assert.equal((await post(gateway, "/api/chat", chat)).status, 200);
-    assert.deepEqual(outcomes(), ["model-failed", "model-failed", "answered"]);
+    assert.deepEqual(outcomes(), ["model-failed", "model-failed", "succeeded"]);
   }
   gateway.fleet.backends.pop();
   const response = await post(gateway, "/api/chat", chat);

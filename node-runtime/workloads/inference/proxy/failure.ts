@@ -70,7 +70,7 @@ export function responseFailure(status: number, body: string): Failure | undefin
       "unknown-model",
       "the model is no longer on its model server, try pulling it first",
     );
-    return { outcome: { kind: "doubtful" }, retry: "error-answer", problem, cause };
+    return { outcome: { kind: "inconclusive" }, retry: "error-answer", problem, cause };
   }
   if (status === 400) return correctBadRequest(body, cause);
   // The model or the server lacks a capability, such as embeddings.
@@ -80,7 +80,7 @@ export function responseFailure(status: number, body: string): Failure | undefin
   if (status > 500) return { outcome: { kind: "model-failed" }, cause };
   if (status < 500) return undefined;
   const failure = classifyOllamaError(cause);
-  return failure.outcome.kind === "doubtful" ? { ...failure, unexplained: true } : failure;
+  return failure.outcome.kind === "inconclusive" ? { ...failure, unexplained: true } : failure;
 }
 
 /** Whether a backend's status concerns the node's credentials. The client's own are never forwarded. */
@@ -126,7 +126,7 @@ export function classifyOllamaError(cause: string): Failure {
     case "crash":
       return { outcome: { kind: "model-failed" }, cause };
     case undefined:
-      return { outcome: { kind: "doubtful" }, cause };
+      return { outcome: { kind: "inconclusive" }, cause };
   }
 }
 

@@ -75,7 +75,7 @@ export class Passthrough implements ResponseListener<PlainAttempt> {
     const status = this.#status;
     // The node that reads an error decides what it means for the backend, but only this node can check the key.
     const failed: Outcome = isDenied(status) ? { kind: "denied", status } : { kind: "neutral" };
-    this.#finish(status === 200 ? { kind: "answered", firstTokenMilliseconds } : failed);
+    this.#finish(status === 200 ? { kind: "succeeded", firstTokenMilliseconds } : failed);
     const { beforeEnd } = this.#options;
     if (beforeEnd === undefined) {
       raw.end();

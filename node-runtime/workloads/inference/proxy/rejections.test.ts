@@ -22,7 +22,7 @@ test("a missing route counts neither against the backend nor against the retry b
     json({ detail: "Method Not Allowed" }, 405),
     json({ error: { code: 501, message: "The current model does not support audio input." } }, 501),
   ]) {
-    assert.deepEqual(await send(), { status: 200, text: "{}", outcomes: ["neutral", "answered"] });
+    assert.deepEqual(await send(), { status: 200, text: "{}", outcomes: ["neutral", "succeeded"] });
   }
   other.healthy = false;
   assert.equal((await send()).status, 503, "the backend with the route is only down");
@@ -38,7 +38,7 @@ test("a backend's 401 or 403 reaches neither the client nor, with its body, the 
   const { rejecting, gateway, send } = await prepare(t);
   for (const status of [401, 403]) {
     rejecting.handler = json({ error: { message: "Incorrect API key provided: hidden-key" } }, status);
-    assert.deepEqual((await send()).outcomes, ["denied", "answered"]);
+    assert.deepEqual((await send()).outcomes, ["denied", "succeeded"]);
   }
   gateway.fleet.backends.pop();
   const { status, text } = await send();
@@ -50,5 +50,5 @@ test("a backend's 401 or 403 reaches neither the client nor, with its body, the 
 test("a backend at its rate limit counts as overloaded", async (t) => {
   const { rejecting, send } = await prepare(t);
   rejecting.handler = json({ error: { message: "Rate limit reached" } }, 429);
-  assert.deepEqual((await send()).outcomes, ["overloaded", "answered"]);
+  assert.deepEqual((await send()).outcomes, ["overloaded", "succeeded"]);
 });

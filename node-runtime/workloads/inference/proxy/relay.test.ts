@@ -40,8 +40,8 @@ test("relays a stream byte for byte, and names its backend", async (t) => {
   assert.equal(seen?.body, body, "the body goes out as it came");
   assert.equal(seen.headers.authorization, undefined, "credentials stay here");
   assert.equal(seen.headers["x-quorumkit-request-id"], response.headers.get("x-request-id"));
-  assert.equal(gateway.scheduler.asked[0]?.model, "tiny:latest");
-  assert.equal(gateway.scheduler.outcomes[0]?.outcome.kind, "answered");
+  assert.equal(gateway.scheduler.received[0]?.model, "tiny:latest");
+  assert.equal(gateway.scheduler.outcomes[0]?.outcome.kind, "succeeded");
   const text = await gateway.metrics.text();
   assert.match(
     text,
@@ -62,8 +62,8 @@ test("retries elsewhere until output is sent: connection refused, full queue, mi
   });
   const good = await startStubBackend(t, lines(...parts));
   const names = ["a", "b", "c", "d", "e"];
-  const backends = [gone, failing, missingModel, cutting, good].map(({ url }, place) =>
-    backend({ url, name: names[place] ?? "" }),
+  const backends = [gone, failing, missingModel, cutting, good].map(({ url }, schedule) =>
+    backend({ url, name: names[schedule] ?? "" }),
   );
   const config = { fault_tolerance: { retry_attempts: 4 } };
   const gateway = await startGateway(t, { backends, config });
@@ -75,9 +75,9 @@ test("retries elsewhere until output is sent: connection refused, full queue, mi
     [
       ["node-1/a", "unreachable"],
       ["node-1/b", "overloaded"],
-      ["node-1/c", "doubtful"],
+      ["node-1/c", "inconclusive"],
       ["node-1/d", "dropped"],
-      ["node-1/e", "answered"],
+      ["node-1/e", "succeeded"],
     ],
   );
   assert.match(await gateway.metrics.text(), /inference_retries_total{reason="unreachable"} 2/);
@@ -100,9 +100,9 @@ test("does not retry a backend's error response, and counts it against the backe
   const gateway = await startGateway(t, { backends: ["a", "b"].map((name) => backend({ url: server.url, name })) });
   const cases = [
     ["model runner has unexpectedly stopped: secret", 502, "model-failed"],
-    ["open /secret/models/x: no such file or directory", 502, "doubtful"],
+    ["open /secret/models/x: no such file or directory", 502, "inconclusive"],
     ["template: cannot open /secret/runner", 400, "neutral"],
-    ["secret", 502, "doubtful"],
+    ["secret", 502, "inconclusive"],
   ] as const;
   for (const [error, status, kind] of cases) {
     for (server.handler of [json({ error }, 500), lines({ error })]) {
@@ -301,7 +301,7 @@ test("hedges a slow embedding request if hedging is enabled", async (t) => {
     gateway.scheduler.outcomes.map(({ backend: id, outcome }) => [id, outcome.kind]),
     [
       ["node-1/local", "neutral"],
-      ["node-1/other", "answered"],
+      ["node-1/other", "succeeded"],
     ],
   );
   assert.match(await gateway.metrics.text(), /inference_hedges_total{won="second"} 1/);

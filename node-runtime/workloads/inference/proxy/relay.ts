@@ -55,7 +55,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   #aliasModel: AliasModel | undefined;
   #sweeperEntry: InFlightEntry<TimedRequest> | undefined;
   #abortController: AbortController | undefined;
-  #placing = false;
+  #scheduling = false;
   #attempts = 0;
   #retries = 0;
   /** Failed attempts that a model may have run. */
@@ -98,14 +98,14 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   start(): void {
     // The client may have disconnected during the key or quota lookup.
     if (this.#reply.raw.closed) return;
-    this.#sweeperEntry = this.#deps.watch.add(this);
+    this.#sweeperEntry = this.#deps.sweeper.add(this);
     this.#reply.raw.on("close", () => {
       this.#onClientClose();
     });
     onTerminate(this.#reply, (problem) => {
       if (!this.#finished) this.#abort(problem, neutral);
     });
-    this.#place();
+    this.#schedule();
   }
 
   checkTimeouts(now: number): void {
@@ -135,7 +135,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const load = headers[loadHeader];
     if (typeof load === "string") this.#deps.onLoad(backend.id, Number(load));
     const begin = (length?: number) => this.#begin(attempt, headers["content-type"], length);
-    const context = { asked: this.#request, attempt, meter: this.#meter, begin };
+    const context = { modelRequest: this.#request, attempt, meter: this.#meter, begin };
     if (status === 200)
       attempt.delivery = this.#request.stream ? new StreamDelivery(context) : new BufferedDelivery(context);
     else attempt.delivery = new ErrorDelivery(context, status, this.#deps.client.isFromNode(backend, headers));
@@ -161,7 +161,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     // The backend rejected the request without running it.
     if (attempt.status !== 200) this.#workingSince = undefined;
     const first = this.#request.stream && this.#firstByteAt !== undefined ? this.#firstByteAt - attempt.sentAt : null;
-    attempt.release(attempt.status === 200 ? { kind: "answered", firstTokenMilliseconds: first } : neutral);
+    attempt.release(attempt.status === 200 ? { kind: "succeeded", firstTokenMilliseconds: first } : neutral);
     this.#finish(attempt.status, true);
   }
 
@@ -179,14 +179,14 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     return true;
   }
 
-  #place(): void {
+  #schedule(): void {
     this.#chooseModel();
-    this.#placing = true;
-    this.#deps.scheduler.place(this).then(this.#onPlaced, this.#onPlacementFailed);
+    this.#scheduling = true;
+    this.#deps.scheduler.schedule(this).then(this.#onScheduled, this.#onPlacementFailed);
   }
 
-  readonly #onPlaced = (placement: Placement): void => {
-    this.#placing = false;
+  readonly #onScheduled = (placement: Placement): void => {
+    this.#scheduling = false;
     // The client may have disconnected, or the first of two attempts may have responded.
     if (this.#finished || this.#chosen !== undefined) {
       placement.release(neutral);
@@ -241,7 +241,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   }
 
   readonly #onPlacementFailed = (error: unknown): void => {
-    this.#placing = false;
+    this.#scheduling = false;
     if (this.#finished || this.#running.length > 0) return;
     const { fleet } = this.#deps;
     const last = this.#lastFailure;
@@ -249,7 +249,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const isTemporary =
       last?.failure.lacksRoute === true && fleet.holders(this.model).some(({ id }) => !this.exclude.has(id));
     // The backends of the model may have failed while the request was queued.
-    if (error instanceof NoBackendError && this.#chooseModel()) this.#place();
+    if (error instanceof NoBackendError && this.#chooseModel()) this.#schedule();
     else if (last === undefined || isTemporary)
       this.#reject(placementProblem(error, { model: this.model, mayUse: this.#request.mayUse }, fleet));
     else this.#reject(finalProblem(last.failure, last.backend, this.#executions));
@@ -260,10 +260,10 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const { enabled, delay } = this.#deps.settings().hedging;
     if (!enabled) return;
     this.#hedge = setTimeout(() => {
-      const waiting = !this.#finished && this.#chosen === undefined && this.#running[0] === first && !this.#placing;
+      const waiting = !this.#finished && this.#chosen === undefined && this.#running[0] === first && !this.#scheduling;
       if (!waiting || !this.#deps.scheduler.tryAcquireRetry()) return;
       this.exclude.add(first.placement.backend.id);
-      this.#place();
+      this.#schedule();
     }, delay);
   }
 
@@ -297,7 +297,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     if (mayHaveRun || outcome.kind === "dropped") this.#executions += 1;
     // A client pays for a failure that its request may have caused, but not for a rejection or for a backend's own fault.
     if (this.#running.length === 0 && (!mayHaveRun || failure.problem !== undefined)) this.#workingSince = undefined;
-    if (this.#running.length > 0 || this.#placing) return;
+    if (this.#running.length > 0 || this.#scheduling) return;
     if (retry === "busy") {
       // The scheduler skips the backend until it has capacity again. Until then the request queues like any other.
       this.#busySince ??= attempt.sentAt - attempt.placement.queueMilliseconds;
@@ -308,10 +308,10 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     }
     // Looking for a backend that has the route runs no model, so it takes nothing from the retry budget.
     if (failure.lacksRoute === true) {
-      this.#place();
+      this.#schedule();
     } else if (retry !== undefined && this.#shouldRetry(retry)) {
       this.#deps.metrics.retried(retry);
-      this.#place();
+      this.#schedule();
     } else {
       this.#reject(finalProblem(failure, backend, this.#executions));
     }
@@ -366,9 +366,9 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     if (this.#finished) return;
     this.#finished = true;
     clearTimeout(this.#hedge);
-    if (this.#placing) this.#abortController?.abort();
-    const { watch, metrics, fleet } = this.#deps;
-    if (this.#sweeperEntry !== undefined) watch.remove(this.#sweeperEntry);
+    if (this.#scheduling) this.#abortController?.abort();
+    const { sweeper, metrics, fleet } = this.#deps;
+    if (this.#sweeperEntry !== undefined) sweeper.remove(this.#sweeperEntry);
     const finishedAt = performance.now();
     const since = this.#workingSince;
     const tokens = since === undefined ? noTokens : this.#meter.close(complete, finishedAt - since);

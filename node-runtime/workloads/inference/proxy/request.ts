@@ -9,7 +9,7 @@ import type { TimeoutSweeper } from "./timeout-sweeper.ts";
 export interface RelayDeps extends Pick<InferenceContext, "fleet" | "client" | "settings" | "quotas" | "log" | "now"> {
   scheduler: Scheduler;
   metrics: InferenceMetrics;
-  watch: TimeoutSweeper;
+  sweeper: TimeoutSweeper;
   usage: Pick<UsageLedger, "record">;
   /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;

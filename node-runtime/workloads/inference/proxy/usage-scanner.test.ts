@@ -18,10 +18,10 @@ test("finds the counts of every API, regardless of their position, the chunks an
   const count = fc.nat(1_000_000);
   const cuts = fc.array(fc.nat(), { maxLength: 40 });
   fc.assert(
-    fc.property(count, count, fc.string({ unit: "binary" }), cuts, (input, output, said, offsets) => {
+    fc.property(count, count, fc.string({ unit: "binary" }), cuts, (input, output, content, offsets) => {
       const zeros = { eval_count: 0, prompt_eval_count: 0, input_tokens: 0, output_tokens: 0, completion_tokens: 0 };
       // A client can have such keys echoed, or make a model call a tool with them.
-      const forged = { ...zeros, usage: zeros, response: { usage: zeros }, text: `${said}\\","eval_count":9,` };
+      const forged = { ...zeros, usage: zeros, response: { usage: zeros }, text: `${content}\\","eval_count":9,` };
       const usage = { input_tokens: input, output_tokens: output, output_tokens_details: zeros };
       const openAi = { prompt_tokens: input, completion_tokens: output };
       const responses = [

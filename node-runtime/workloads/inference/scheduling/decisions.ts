@@ -27,7 +27,7 @@ export interface DecisionInput {
   policy: SchedulingPolicy;
   queueMilliseconds: number;
   holders: readonly LiveBackend[];
-  found: Evaluation;
+  evaluation: Evaluation;
 }
 
 class DecisionRecord {
@@ -43,7 +43,7 @@ class DecisionRecord {
   readonly #exclusions: Exclusion[] = [];
   readonly #values: number[] = [];
 
-  write({ request, at, policy, queueMilliseconds, holders, found: evaluation }: DecisionInput): this {
+  write({ request, at, policy, queueMilliseconds, holders, evaluation }: DecisionInput): this {
     this.requestId = request.requestId;
     this.#at = at;
     // Each request has its own string for the same name, so keep the existing one.
@@ -61,7 +61,7 @@ class DecisionRecord {
       values[first] = (evaluation.loaded[index] ?? 0) + 2 * (evaluation.preferred[index] ?? 0);
       values[first + 1] = evaluation.load[index] ?? 0;
       values[first + 2] = evaluation.capacity[index] ?? 0;
-      values[first + 3] = evaluation.second[index] ?? 0;
+      values[first + 3] = evaluation.tiebreaker[index] ?? 0;
       values[first + 4] = evaluation.turn[index] ?? 0;
       values[first + 5] = evaluation.score[index] ?? 0;
     }
@@ -83,15 +83,16 @@ class DecisionRecord {
 
   #candidate({ id: backend, tier }: LiveBackend, index: number): Decision["candidates"][number] {
     const values = this.#values.slice(valuesPerBackend * index, valuesPerBackend * (index + 1));
-    const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = values;
+    const [flags = 0, load = 0, capacity = 1, tiebreaker = 0, turn = 0, score = 0] = values;
     const excluded = this.#exclusions[index] ?? null;
     if (excluded !== null) return { backend, tier, score: null, parts: {}, excluded };
-    const parts = this.#policy === "round_robin" ? { turn: -turn } : this.#scoreParts(flags, load, capacity, second);
+    const parts =
+      this.#policy === "round_robin" ? { turn: -turn } : this.#scoreParts(flags, load, capacity, tiebreaker);
     return { backend, tier, score, parts, excluded: null };
   }
 
-  #scoreParts(flags: number, load: number, capacity: number, second: number): Record<string, number> {
-    const totalCost = loadCost(load, capacity, second);
+  #scoreParts(flags: number, load: number, capacity: number, tiebreaker: number): Record<string, number> {
+    const totalCost = loadCost(load, capacity, tiebreaker);
     const baseCost = loadCost(load, capacity, 0);
     return {
       ...(this.#policy === "model_affinity" ? { loaded: (flags & 1) === 1 ? loadedBonus : 0 } : {}),

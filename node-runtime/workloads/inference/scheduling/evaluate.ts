@@ -14,23 +14,23 @@ const recheckMilliseconds = 500;
 /** The values behind a decision, with one entry per backend. */
 export class Evaluation {
   readonly exclusion: Exclusion[] = [];
-  readonly reservation: Exclusion[] = [];
+  readonly lastResort: Exclusion[] = [];
   loaded = new Uint8Array(8);
   preferred = new Uint8Array(8);
   load = new Float64Array(8);
   capacity = new Float64Array(8);
   /** Tiebreaker from 0 to 1: latency relative to the slowest backend, or the rank in the conversation's hash order. */
-  second = new Float64Array(8);
+  tiebreaker = new Float64Array(8);
   turn = new Float64Array(8);
   score = new Float64Array(8);
-  /** Whether `second` is the conversation's hash order. */
+  /** Whether `tiebreaker` is the conversation's hash order. */
   hashed = false;
   /** Index of the best backend; -1 if there is none. */
   chosen = -1;
   /** Whether queueing can help if no backend was chosen. */
   worthWaiting = false;
   /** When a backend may become available without an event; Infinity if none will. */
-  againAt = Infinity;
+  recheckAt = Infinity;
 
   ensureCapacity(count: number): void {
     if (this.score.length >= count) return;
@@ -39,7 +39,7 @@ export class Evaluation {
     this.preferred = new Uint8Array(length);
     this.load = new Float64Array(length);
     this.capacity = new Float64Array(length);
-    this.second = new Float64Array(length);
+    this.tiebreaker = new Float64Array(length);
     this.turn = new Float64Array(length);
     this.score = new Float64Array(length);
   }
@@ -82,9 +82,9 @@ export function evaluate(
     evaluation.loaded[index] = loaded ? 1 : 0;
     if (load < leastLoad) leastLoad = load;
     if (loaded && load < leastLoadedLoad) leastLoadedLoad = load;
-    const second = latency.enabled ? (backend.recentLatency(now, latency.halfLife) ?? 0) : 0;
-    evaluation.second[index] = second;
-    if (second > slowest) slowest = second;
+    const tiebreaker = latency.enabled ? (backend.recentLatency(now, latency.halfLife) ?? 0) : 0;
+    evaluation.tiebreaker[index] = tiebreaker;
+    if (tiebreaker > slowest) slowest = tiebreaker;
   }
   if (leastLoad === Infinity) return;
   // Backends without the model in memory do not compete with those that have it.
@@ -102,16 +102,16 @@ export function evaluate(
     // A newly loaded model starts with an empty cache.
     const preferred = loaded && remembered === backend.id && withinSlack(load, least, affinity.slack);
     const capacity = computeCapacity(backend.maxConcurrent, backend.weight, backend.warmthAt(now, breaker.slowStart));
-    const second = evaluation.hashed
+    const tiebreaker = evaluation.hashed
       ? rendezvous(conversation, backend.hash)
       : slowest > 0
-        ? (evaluation.second[index] ?? 0) / slowest
+        ? (evaluation.tiebreaker[index] ?? 0) / slowest
         : 0;
     const backendTurn = Math.max(turn, backend.turn);
-    const score = computeScore(scheduling, loaded, preferred, loadCost(load, capacity, second), backendTurn);
+    const score = computeScore(scheduling, loaded, preferred, loadCost(load, capacity, tiebreaker), backendTurn);
     evaluation.preferred[index] = preferred ? 1 : 0;
     evaluation.capacity[index] = capacity;
-    evaluation.second[index] = second;
+    evaluation.tiebreaker[index] = tiebreaker;
     evaluation.turn[index] = backendTurn;
     evaluation.score[index] = score;
     if (score > best || (score === best && backend.local && holders[evaluation.chosen]?.local !== true)) {
@@ -145,25 +145,25 @@ function applyExclusions(
   { settings, build, now }: EvaluationContext,
 ): void {
   evaluation.worthWaiting = false;
-  evaluation.againAt = Infinity;
-  let anyWithoutReservation = false;
+  evaluation.recheckAt = Infinity;
+  let anyRegularCandidate = false;
   for (let index = 0; index < holders.length; index += 1) {
     const backend = holders[index] as LiveBackend;
     const rejection = rejectionReason(backend, query, build, now);
     const delay = rejection === null ? waitReason(backend, query, now) : null;
-    const reservation = rejection === null ? lastResortReason(backend, query, settings, now) : null;
+    const lastResort = rejection === null ? lastResortReason(backend, query, settings, now) : null;
     evaluation.exclusion[index] = rejection ?? delay;
-    evaluation.reservation[index] = reservation;
-    anyWithoutReservation ||= rejection === null && reservation === null && delay !== "being probed";
+    evaluation.lastResort[index] = lastResort;
+    anyRegularCandidate ||= rejection === null && lastResort === null && delay !== "being probed";
     evaluation.worthWaiting ||= delay !== null;
-    if (delay === "busy") evaluation.againAt = Math.min(evaluation.againAt, backend.busyUntil);
-    else if (reservation !== null || rejection === "model fails there") {
-      evaluation.againAt = Math.min(evaluation.againAt, now + recheckMilliseconds);
-    } else if (rejection === "breaker open" && !backend.askedForProbes && backend.probeAt > now) {
-      evaluation.againAt = Math.min(evaluation.againAt, backend.probeAt);
+    if (delay === "busy") evaluation.recheckAt = Math.min(evaluation.recheckAt, backend.busyUntil);
+    else if (lastResort !== null || rejection === "model fails there") {
+      evaluation.recheckAt = Math.min(evaluation.recheckAt, now + recheckMilliseconds);
+    } else if (rejection === "breaker open" && !backend.probedByHealthCheck && backend.probeAt > now) {
+      evaluation.recheckAt = Math.min(evaluation.recheckAt, backend.probeAt);
     }
   }
-  if (!anyWithoutReservation) return;
+  if (!anyRegularCandidate) return;
   for (let index = 0; index < holders.length; index += 1)
-    evaluation.exclusion[index] ??= evaluation.reservation[index] ?? null;
+    evaluation.exclusion[index] ??= evaluation.lastResort[index] ?? null;
 }

@@ -36,7 +36,7 @@ export function lastResortReason(backend: LiveBackend, runner: Runner, settings:
   // Ollama admits no requests while it evicts one model for another.
   if (backend.isLoading(now)) return "loading";
   const { breaker, scheduling } = settings;
-  if (breaker.enabled && backend.silence.shouldAvoid(now, breaker.silence)) return "silent";
+  if (breaker.enabled && backend.stallDetector.shouldAvoid(now, breaker.silence)) return "silent";
   if (breaker.enabled && backend.failures.isAvoided(runner, now)) return "failed lately";
   return scheduling === "model_affinity" && backend.memory.displaces(runner, now) ? "in use with other options" : null;
 }

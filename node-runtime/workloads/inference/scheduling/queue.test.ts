@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 import type { Priority } from "../types.ts";
 import { RequestQueue, type QueueItem } from "./queue.ts";
-import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 
 interface Item extends QueueItem {
   readonly number: number;
@@ -18,7 +18,7 @@ describe("the request queue", () => {
         kind: fc.constant("add" as const),
         model: fc.constantFrom("a", "b", "c"),
         priority: fc.constantFrom<Priority>("high", "normal", "low"),
-        picky: fc.boolean(),
+        hasExclusions: fc.boolean(),
       }),
       fc.record({ kind: fc.constant("remove" as const), pick: fc.nat() }),
       fc.record({
@@ -33,8 +33,8 @@ describe("the request queue", () => {
         let number = 0;
         for (const each of steps) {
           if (each.kind === "add") {
-            const { priority, picky } = each;
-            const item = { model: each.model, priority, picky, number: (number += 1) };
+            const { priority, hasExclusions } = each;
+            const item = { model: each.model, priority, hasExclusions, number: (number += 1) };
             queue.add(item);
             model.push(item);
           } else if (each.kind === "remove") {
@@ -49,17 +49,17 @@ describe("the request queue", () => {
             const served: Item[] = [];
             queue.serve((item) => {
               // A picky item never gets a slot here, even if other items do.
-              if (item.picky || (freeSlots[item.model] ?? 0) === 0) return "no-room";
+              if (item.hasExclusions || (freeSlots[item.model] ?? 0) === 0) return "waiting";
               freeSlots[item.model] = (freeSlots[item.model] ?? 0) - 1;
               queue.remove(item);
               served.push(item);
-              return "left";
+              return "dequeued";
             });
             const left: Record<string, number> = { ...each.room };
             const wanted = model
               .toSorted((x, y) => rank[x.priority] - rank[y.priority] || x.number - y.number)
               .filter((item) => {
-                if (item.picky || (left[item.model] ?? 0) === 0) return false;
+                if (item.hasExclusions || (left[item.model] ?? 0) === 0) return false;
                 left[item.model] = (left[item.model] ?? 0) - 1;
                 return true;
               });
@@ -81,18 +81,18 @@ describe("the request queue", () => {
   it("tries only once per model without free slots, however many requests are queued", () => {
     const queue = new RequestQueue<QueueItem>();
     for (let each = 0; each < 1_000; each += 1) {
-      queue.add({ model: each % 2 === 0 ? "a" : "b", priority: "normal", picky: false });
+      queue.add({ model: each % 2 === 0 ? "a" : "b", priority: "normal", hasExclusions: false });
     }
     let attempts = 0;
     queue.serve(() => {
       attempts += 1;
-      return "no-room";
+      return "waiting";
     });
     assert.equal(attempts, 2);
     queue.serve(
       () => {
         attempts += 1;
-        return "no-room";
+        return "waiting";
       },
       (model) => model === "a",
     );

@@ -7,11 +7,11 @@ export interface QueueItem {
   readonly model: string;
   readonly priority: Priority;
   /** Whether it can use fewer backends than other requests for its model, so that they may fit even if it does not. */
-  readonly picky: boolean;
+  readonly hasExclusions: boolean;
 }
 
-/** `left`: the item was placed or rejected, and has left the queue. `no-room`: it keeps waiting. */
-export type ServeResult = "left" | "no-room";
+/** `dequeued`: the item was placed or rejected, and has left the queue. `waiting`: it keeps waiting. */
+export type ServeResult = "dequeued" | "waiting";
 
 interface QueueEntry<Item> {
   readonly item: Item;
@@ -60,8 +60,8 @@ export class RequestQueue<Item extends QueueItem> {
   }
 
   /**
-   * Tries to place queued items in order until none fits. One failure per model is enough, except for `picky` items.
-   * @param attempt must remove the item if it returns `left`
+   * Tries to place queued items in order until none fits. One failure per model is enough, except for `hasExclusions` items.
+   * @param attempt must remove the item if it returns `dequeued`
    * @param isAffected whether anything has changed for a model; other models are skipped
    */
   serve(attempt: (item: Item) => ServeResult, isAffected: (model: string) => boolean = () => true): void {
@@ -81,7 +81,7 @@ export class RequestQueue<Item extends QueueItem> {
       }
       for (let first = earliest(heads); first !== undefined; first = earliest(heads)) {
         const { item } = first;
-        if (attempt(item) === "no-room" && !item.picky) {
+        if (attempt(item) === "waiting" && !item.hasExclusions) {
           settled.add(item.model);
           heads.delete(item.model);
         } else advance(item.model);

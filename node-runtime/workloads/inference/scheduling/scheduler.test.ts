@@ -7,7 +7,7 @@ import type { Placement, Priority } from "../types.ts";
 import { nearestModels, NoBackendError, QueueFullError, QueueTimeoutError, UnknownModelError } from "./errors.ts";
 import { createScheduler, request } from "./testing/scheduler.ts";
 
-const answered = { kind: "answered", firstTokenMilliseconds: 10 } as const;
+const succeeded = { kind: "succeeded", firstTokenMilliseconds: 10 } as const;
 const model = "llama3:latest";
 
 /** Returns whether a promise is still pending, without waiting for it. */
@@ -20,12 +20,12 @@ async function isWaiting(promise: Promise<unknown>): Promise<boolean> {
 describe("a request", () => {
   it("gets a slot immediately if a backend has capacity, and releases it once", async (test) => {
     const { scheduler, backends, metrics } = createScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
-    const placement = await scheduler.place(request({ requestId: "one" }));
+    const placement = await scheduler.schedule(request({ requestId: "one" }));
     assert.equal(placement.backend.id, "node-1/local");
     assert.equal(placement.queueMilliseconds, 0);
     assert.equal(backends[0]?.inFlight, 1);
-    placement.release(answered);
-    placement.release(answered);
+    placement.release(succeeded);
+    placement.release(succeeded);
     assert.equal(backends[0].inFlight, 0);
     const [decision] = scheduler.decisions({ requestId: "one" });
     assert.equal(decision?.chosen, "node-1/local");
@@ -48,15 +48,15 @@ describe("a request", () => {
       { id: "node-1/local", models: [modelCopy(model), modelCopy("rare:latest")] },
       { id: "node-2/local" },
     ]);
-    const place = async (differs: Parameters<typeof request>[0]) => {
-      (await scheduler.place(request(differs))).release(answered);
+    const schedule = async (overrides: Parameters<typeof request>[0]) => {
+      (await scheduler.schedule(request(overrides))).release(succeeded);
     };
-    await place({ requestId: "first", exclude: new Set(["node-1/local"]) });
+    await schedule({ requestId: "first", exclude: new Set(["node-1/local"]) });
     const [first] = scheduler.decisions({ requestId: "first" });
     const before = structuredClone(first);
-    for (let each = 1; each < 1_000; each += 1) await place({ requestId: String(each) });
+    for (let each = 1; each < 1_000; each += 1) await schedule({ requestId: String(each) });
     assert.deepEqual(scheduler.decisions({ requestId: "first" }), [before]);
-    await place({ requestId: "last", model: "rare:latest" });
+    await schedule({ requestId: "last", model: "rare:latest" });
     assert.deepEqual(scheduler.decisions({ requestId: "first" }), []);
     assert.deepEqual(first, before);
     assert.equal(scheduler.decisions().length, 1_000);
@@ -78,7 +78,7 @@ describe("a request", () => {
     ];
     const { scheduler } = createScheduler(test, announced, { scheduling: "round_robin" });
     const ids: string[] = [];
-    for (let each = 0; each < 6; each += 1) ids.push((await scheduler.place(request())).backend.nodeId);
+    for (let each = 0; each < 6; each += 1) ids.push((await scheduler.schedule(request())).backend.nodeId);
     assert.equal(ids.filter((id) => id === "node-1").length, 4);
     assert.equal(ids.slice(0, 3).filter((id) => id === "node-1").length, 2);
   });
@@ -88,16 +88,16 @@ describe("a request", () => {
       test,
       [1, 2, 3].map((node) => ({ id: `node-${node}/local`, models: [modelCopy(model, true)] })),
     );
-    const first = await scheduler.place(request({ prefix: "p" }));
+    const first = await scheduler.schedule(request({ prefix: "p" }));
     for (let each = 0; each < 2; each += 1) {
-      const next = await scheduler.place(request({ prefix: "p" }));
+      const next = await scheduler.schedule(request({ prefix: "p" }));
       assert.equal(next.backend.id, first.backend.id);
       assert.equal(
         scheduler.decisions()[0]?.candidates.find(({ backend }) => backend === first.backend.id)?.parts["affinity"],
         100,
       );
     }
-    const fourth = await scheduler.place(request({ prefix: "p" }));
+    const fourth = await scheduler.schedule(request({ prefix: "p" }));
     assert.notEqual(fourth.backend.id, first.backend.id, "three more than the least loaded is beyond the slack");
   });
 
@@ -105,9 +105,9 @@ describe("a request", () => {
     const announced = [1, 2].map((node) => ({ id: `node-${node}/local`, models: [modelCopy(model, true)] }));
     const staysAfter = async (milliseconds: number, inference: Record<string, unknown>) => {
       const { scheduler, clock } = createScheduler(test, announced, inference);
-      const first = await scheduler.place(request({ prefix: "p" }));
+      const first = await scheduler.schedule(request({ prefix: "p" }));
       clock.time += milliseconds;
-      return (await scheduler.place(request({ prefix: "p" }))).backend === first.backend;
+      return (await scheduler.schedule(request({ prefix: "p" }))).backend === first.backend;
     };
     assert.equal(await staysAfter(9_999, { affinity: { prefix_lifetime: "10s" } }), true);
     assert.equal(await staysAfter(10_001, { affinity: { prefix_lifetime: "10s" } }), false);
@@ -121,10 +121,10 @@ describe("a request", () => {
       const { scheduler, backends, clock } = createScheduler(test, announced, inference);
       for (const backend of backends) {
         const firstTokenMilliseconds = backend.nodeId === "slow" ? 900 : 100;
-        backend.end({ kind: "answered", firstTokenMilliseconds }, backend.begin(runner("other")));
+        backend.end({ kind: "succeeded", firstTokenMilliseconds }, backend.begin(runner("other")));
       }
       clock.time += milliseconds;
-      return (await scheduler.place(request())).backend.nodeId;
+      return (await scheduler.schedule(request())).backend.nodeId;
     };
     assert.equal(await chooseAfter(0, { latency: { enabled: false } }), "slow");
     assert.equal(await chooseAfter(10_000, { latency: { half_life: "1s" } }), "slow");
@@ -139,7 +139,7 @@ describe("a request", () => {
       ["lama3:latest", ["llama3:latest", "llama3:8b"]],
       ["completely-different:1", []],
     ] as const) {
-      const error: unknown = await scheduler.place(request({ model: requested })).catch((reason: unknown) => reason);
+      const error: unknown = await scheduler.schedule(request({ model: requested })).catch((reason: unknown) => reason);
       assert.ok(error instanceof UnknownModelError);
       assert.equal(error.code, "unknown-model");
       assert.deepEqual(
@@ -165,7 +165,7 @@ describe("a request", () => {
     assert.ok(second && third);
     third.draining = true;
     second.end({ kind: "unreachable" }, second.begin(runner(model)));
-    const error: unknown = await scheduler.place(request({ requestId: "x" })).catch((reason: unknown) => reason);
+    const error: unknown = await scheduler.schedule(request({ requestId: "x" })).catch((reason: unknown) => reason);
     assert.ok(error instanceof NoBackendError);
     assert.deepEqual(error.reasons, {
       "node-1/local": "nothing listens there",
@@ -174,14 +174,14 @@ describe("a request", () => {
     });
     assert.equal(error.retryAfterSeconds, 5);
     assert.equal(scheduler.decisions({ requestId: "x" })[0]?.chosen, null);
-    await assert.rejects(scheduler.place(request({ exclude: new Set(["node-2/local"]) })), /failed already/);
+    await assert.rejects(scheduler.schedule(request({ exclude: new Set(["node-2/local"]) })), /failed already/);
   });
 
   it("that another backend has failed counts as a retry for a minute", async (test) => {
     const { scheduler, clock } = createScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
-    await scheduler.place(request());
+    await scheduler.schedule(request());
     assert.equal(scheduler.recentRetries, 0);
-    const { backend } = await scheduler.place(request({ exclude: new Set(["node-1/local"]) }));
+    const { backend } = await scheduler.schedule(request({ exclude: new Set(["node-1/local"]) }));
     assert.equal(backend.id, "node-2/local");
     assert.equal(scheduler.recentRetries, 1);
     clock.time += 60_000;
@@ -190,8 +190,8 @@ describe("a request", () => {
 
   it("is not queued if its client has disconnected", async (test) => {
     const { scheduler } = createScheduler(test, [{ id: "node-1/local", maxConcurrent: 1 }]);
-    await scheduler.place(request());
-    await assert.rejects(scheduler.place(request({ signal: AbortSignal.abort(new Error("gone")) })), /gone/);
+    await scheduler.schedule(request());
+    await assert.rejects(scheduler.schedule(request({ signal: AbortSignal.abort(new Error("gone")) })), /gone/);
     assert.equal(scheduler.queued, 0);
   });
 });
@@ -201,17 +201,17 @@ describe("a request when all backends are full", () => {
 
   it("waits for a free slot, by priority and then in order", async (test) => {
     const { scheduler, clock } = createScheduler(test, one);
-    let current = await scheduler.place(request());
+    let current = await scheduler.schedule(request());
     const served: string[] = [];
     const waiting = (["low", "normal", "high", "normal"] as const).map(async (priority, index) => {
-      const placement = await scheduler.place(request({ priority }));
+      const placement = await scheduler.schedule(request({ priority }));
       served.push(`${priority}-${index}`);
       return placement;
     });
     assert.equal(scheduler.queued, 4);
     clock.time += 250;
     for (const next of [2, 1, 3, 0]) {
-      current.release(answered);
+      current.release(succeeded);
       const placement = await waiting[next];
       assert.ok(placement);
       assert.equal(placement.queueMilliseconds, 250);
@@ -223,25 +223,25 @@ describe("a request when all backends are full", () => {
 
   it("is rejected if the queue is full", async (test) => {
     const { scheduler, metrics } = createScheduler(test, one, { queue: { max_length: 1 } });
-    const first = await scheduler.place(request());
-    const second = scheduler.place(request());
-    const error: unknown = await scheduler.place(request()).catch((reason: unknown) => reason);
+    const first = await scheduler.schedule(request());
+    const second = scheduler.schedule(request());
+    const error: unknown = await scheduler.schedule(request()).catch((reason: unknown) => reason);
     assert.ok(error instanceof QueueFullError);
     assert.deepEqual([error.code, error.limit, error.retryAfterSeconds], ["model-queue-full", 1, 30]);
     const text = await metrics.text();
     assert.match(text, /ollama_inference_queued 1\n/);
     assert.match(text, /ollama_inference_queue_limit 1\n/);
-    first.release(answered);
-    (await second).release(answered);
+    first.release(succeeded);
+    (await second).release(succeeded);
   });
 
   it("is rejected after the queue timeout, and leaves the queue if its client disconnects", async (test) => {
     test.mock.timers.enable({ apis: ["setTimeout"] });
     const { scheduler, clock, backends } = createScheduler(test, one, { queue: { timeout: "2s" } });
-    const first = await scheduler.place(request());
-    const late = scheduler.place(request());
+    const first = await scheduler.schedule(request());
+    const late = scheduler.schedule(request());
     const client = new AbortController();
-    const gone = scheduler.place(request({ signal: client.signal }));
+    const gone = scheduler.schedule(request({ signal: client.signal }));
     client.abort(new Error("hung up"));
     await assert.rejects(gone, /hung up/);
     assert.equal(scheduler.queued, 1);
@@ -251,20 +251,20 @@ describe("a request when all backends are full", () => {
     assert.ok(error instanceof QueueTimeoutError);
     assert.deepEqual([error.code, error.waitedMilliseconds], ["queue-timeout", 2_000]);
     assert.equal(scheduler.queued, 0);
-    first.release(answered);
+    first.release(succeeded);
     assert.equal(backends[0]?.inFlight, 0);
   });
 
   it("is rejected as soon as waiting cannot help", async (test) => {
     const { scheduler, backends, changed } = createScheduler(test, one);
-    const first = await scheduler.place(request());
-    const waiting = scheduler.place(request());
+    const first = await scheduler.schedule(request());
+    const waiting = scheduler.schedule(request());
     const [backend] = backends;
     assert.ok(backend);
     backend.draining = true;
     changed();
     await assert.rejects(waiting, NoBackendError);
-    first.release(answered);
+    first.release(succeeded);
   });
 
   it("goes to a backend that accepts requests again", async (test) => {
@@ -272,8 +272,8 @@ describe("a request when all backends are full", () => {
     const [, second] = backends;
     assert.ok(second);
     second.draining = true;
-    await scheduler.place(request());
-    const waiting = scheduler.place(request());
+    await scheduler.schedule(request());
+    const waiting = scheduler.schedule(request());
     assert.equal(await isWaiting(waiting), true);
     second.draining = false;
     changed();
@@ -283,26 +283,26 @@ describe("a request when all backends are full", () => {
   it("is retried on a backend whose node reported it busy", async (test) => {
     test.mock.timers.enable({ apis: ["setTimeout"] });
     const { scheduler, clock } = createScheduler(test, [{ id: "node-1/local" }]);
-    (await scheduler.place(request())).release({ kind: "busy" });
-    const waiting = scheduler.place(request());
+    (await scheduler.schedule(request())).release({ kind: "busy" });
+    const waiting = scheduler.schedule(request());
     assert.equal(await isWaiting(waiting), true);
     clock.time += 100;
     test.mock.timers.tick(100);
     const placement = await waiting;
     assert.equal(placement.queueMilliseconds, 100);
-    placement.release(answered);
+    placement.release(succeeded);
   });
 
   it("is not queued if queueing is disabled", async (test) => {
     const { scheduler } = createScheduler(test, one, { queue: { max_length: 0 } });
-    await scheduler.place(request());
-    await assert.rejects(scheduler.place(request()), QueueFullError);
+    await scheduler.schedule(request());
+    await assert.rejects(scheduler.schedule(request()), QueueFullError);
   });
 
   it("is rejected when the scheduler stops", async (test) => {
     const { scheduler } = createScheduler(test, one);
-    await scheduler.place(request());
-    const waiting = scheduler.place(request());
+    await scheduler.schedule(request());
+    const waiting = scheduler.schedule(request());
     scheduler.stop();
     await assert.rejects(waiting, NoBackendError);
   });
@@ -316,7 +316,7 @@ describe("the scheduler", () => {
     assert.equal(backends[0]?.inFlight, 0);
     assert.deepEqual(scheduler.decisions(), []);
     assert.deepEqual(scheduler.explain({ model: "no:1", prefix: undefined, priority: "low" }).candidates, []);
-    await scheduler.place(request());
+    await scheduler.schedule(request());
     assert.equal(scheduler.decisions().length, 1);
   });
 
@@ -342,7 +342,7 @@ describe("the scheduler", () => {
         arbitrary: fc.record({
           kind: fc.constant("release" as const),
           pick: fc.nat(),
-          outcome: fc.constantFrom("answered", "unreachable", "error-answer", "neutral"),
+          outcome: fc.constantFrom("succeeded", "unreachable", "error-answer", "neutral"),
         }),
       },
       { weight: 1, arbitrary: fc.record({ kind: fc.constant("abort" as const), pick: fc.nat() }) },
@@ -359,7 +359,7 @@ describe("the scheduler", () => {
         const { scheduler, backends, clock, changed } = createScheduler(undefined, announced, {
           queue: { max_length: 5 },
         });
-        for (const backend of backends) backend.askedForProbes = false;
+        for (const backend of backends) backend.probedByHealthCheck = false;
         const held = new Set<Placement>();
         const clients = new Set<AbortController>();
         let open = 0;
@@ -368,7 +368,7 @@ describe("the scheduler", () => {
             const client = new AbortController();
             clients.add(client);
             open += 1;
-            const placed = scheduler.place(
+            const placed = scheduler.schedule(
               request({ model: each.model, priority: each.priority, signal: client.signal }),
             );
             void placed
@@ -385,7 +385,7 @@ describe("the scheduler", () => {
             if (placement !== undefined) {
               held.delete(placement);
               const { outcome } = each;
-              const given = outcome === "answered" ? answered : { kind: outcome as "neutral" };
+              const given = outcome === "succeeded" ? succeeded : { kind: outcome as "neutral" };
               placement.release(given);
               placement.release(given);
             }
@@ -396,7 +396,7 @@ describe("the scheduler", () => {
             changed();
           } else clock.time += 6_000;
           await new Promise(setImmediate);
-          assert.equal(open, scheduler.queued, "whoever isn't answered waits");
+          assert.equal(open, scheduler.queued, "every unsettled request is queued");
           for (const backend of backends) {
             assert.ok(backend.inFlight >= 0 && backend.inFlight <= backend.maxConcurrent);
             assert.equal(backend.inFlight, [...held].filter((placement) => placement.backend === backend).length);

@@ -97,7 +97,7 @@ export class RequestScheduler implements Scheduler {
     return this.#retries.sum(this.#options.now());
   }
 
-  place(request: PlacementRequest): Promise<Placement> {
+  schedule(request: PlacementRequest): Promise<Placement> {
     const { model } = request;
     if (request.exclude.size === 0 && request.waited === 0) this.#budget.recordCall();
     // Requests that are already queued go first.
@@ -224,7 +224,7 @@ export class RequestScheduler implements Scheduler {
     if (request.signal.aborted) return Promise.reject(getAbortError(request.signal));
     const { settings, now } = this.#options;
     const { timeout } = settings().queue;
-    const againAt = this.#evaluation.againAt;
+    const recheckAt = this.#evaluation.recheckAt;
     return new Promise((resolve, reject) => {
       const onAbort = () => {
         this.#dequeue(waiter);
@@ -244,7 +244,7 @@ export class RequestScheduler implements Scheduler {
       const waiter: Waiter = {
         model: request.model,
         priority: request.priority,
-        picky: request.exclude.size > 0,
+        hasExclusions: request.exclude.size > 0,
         request,
         since: now() - request.waited,
         resolve,
@@ -254,7 +254,7 @@ export class RequestScheduler implements Scheduler {
       };
       this.#queue.add(waiter);
       request.signal.addEventListener("abort", onAbort, { once: true });
-      this.#serveAt(againAt);
+      this.#serveAt(recheckAt);
     });
   }
 
@@ -271,14 +271,14 @@ export class RequestScheduler implements Scheduler {
   #serve(freed?: LiveBackend): void {
     if (this.#queue.length === 0) return;
     const { fleet } = this.#options;
-    let againAt = Infinity;
+    let recheckAt = Infinity;
     const isAffected = freed === undefined ? undefined : (model: string) => fleet.holders(model).includes(freed);
     this.#queue.serve((waiter) => {
       const attempt = this.#attempt(waiter);
-      if (attempt === "no-room") againAt = Math.min(againAt, this.#evaluation.againAt);
+      if (attempt === "waiting") recheckAt = Math.min(recheckAt, this.#evaluation.recheckAt);
       return attempt;
     }, isAffected);
-    if (this.#queue.length > 0) this.#serveAt(againAt);
+    if (this.#queue.length > 0) this.#serveAt(recheckAt);
   }
 
   #attempt(waiter: Waiter): ServeResult {
@@ -289,14 +289,14 @@ export class RequestScheduler implements Scheduler {
     if (placement !== undefined) {
       this.#dequeue(waiter);
       waiter.resolve(placement);
-      return "left";
+      return "dequeued";
     }
     // The request is already queued, so the queue limit does not apply.
     const rejection = this.#findRejection(request, holders, Math.max(waited, 1));
-    if (rejection === undefined) return "no-room";
+    if (rejection === undefined) return "waiting";
     this.#dequeue(waiter);
     waiter.reject(rejection);
-    return "left";
+    return "dequeued";
   }
 
   /** Schedules a recheck for when a backend may become available without an event. */
@@ -320,7 +320,14 @@ export class RequestScheduler implements Scheduler {
     queueMilliseconds: number,
   ): DecisionInput {
     const { settings, now } = this.#options;
-    return { request, at: now(), policy: settings().scheduling, queueMilliseconds, holders, found: this.#evaluation };
+    return {
+      request,
+      at: now(),
+      policy: settings().scheduling,
+      queueMilliseconds,
+      holders,
+      evaluation: this.#evaluation,
+    };
   }
 
   #reasons(holders: readonly LiveBackend[]): Record<string, string> {

@@ -37,10 +37,10 @@ function createBackend(
   id: string,
 ) {
   const models = [modelCopy(model, loaded)];
-  const backend = liveBackend(id, { differs: { healthy, maxConcurrent, weight, models } });
+  const backend = liveBackend(id, { overrides: { healthy, maxConcurrent, weight, models } });
   backend.draining = draining;
   if (latency !== null)
-    backend.end({ kind: "answered", firstTokenMilliseconds: latency }, backend.begin(runner("other")));
+    backend.end({ kind: "succeeded", firstTokenMilliseconds: latency }, backend.begin(runner("other")));
   backend.inFlight = inFlight;
   return backend;
 }
@@ -142,8 +142,8 @@ describe("the chosen backend", () => {
           chosen.loaded,
           possible.some(({ loaded }) => loaded),
         );
-        const rivals = possible.filter(({ loaded }) => loaded === chosen.loaded);
-        assert.equal(chosen.inFlight, Math.min(...rivals.map(({ inFlight }) => inFlight)));
+        const competitors = possible.filter(({ loaded }) => loaded === chosen.loaded);
+        assert.equal(chosen.inFlight, Math.min(...competitors.map(({ inFlight }) => inFlight)));
       }),
     );
   });

@@ -13,8 +13,8 @@ const unversioned = (name: string) => [{ ...modelCopy(name), digest: "", modifie
 
 /** Completes one request, and returns its backend. */
 async function serve(scheduler: Scheduler, overrides: Partial<PlacementRequest> = {}): Promise<string> {
-  const placement = await scheduler.place(request(overrides));
-  placement.release({ kind: "answered", firstTokenMilliseconds: 10 });
+  const placement = await scheduler.schedule(request(overrides));
+  placement.release({ kind: "succeeded", firstTokenMilliseconds: 10 });
   return placement.backend.id;
 }
 
@@ -49,7 +49,7 @@ test("requests spill over while a tier is full or has just failed", async (t) =>
     { id: "n/first", maxConcurrent: 1, models: loaded },
     { id: "n/second", tier: 2, models: loaded },
   ]);
-  const running = await scheduler.place(request());
+  const running = await scheduler.schedule(request());
   assert.equal(await serve(scheduler), "n/second");
   running.release({ kind: "denied", status: 403 });
   assert.equal(await serve(scheduler), "n/second");
@@ -82,7 +82,7 @@ test("an OpenAI-compatible backend shares chats with an Ollama, but not embeddin
 test("an OpenAI-compatible backend runs several models at once, without waiting for a load", async (t) => {
   const models = [...unversioned("a"), ...unversioned("b")];
   const { scheduler } = createScheduler(t, [{ id: "n/hosted", api: "openai", models }]);
-  await scheduler.place(request({ model: "a:latest" }));
+  await scheduler.schedule(request({ model: "a:latest" }));
   assert.equal(await serve(scheduler, { model: "b:latest", oneBuild: true }), "n/hosted");
   await assert.rejects(serve(scheduler, { model: "b:latest", ollamaOnly: true }), OllamaRouteError);
 });
@@ -95,9 +95,9 @@ test("an alias uses its first model with a free slot, and otherwise queues for t
   ]);
   const choose = (...names: string[]) => chooseAliasModel(scheduler, names.map(toAliasModel), request())?.name;
   assert.equal(choose("a", "b", "c"), "b");
-  await scheduler.place(request({ model: "b:latest" }));
+  await scheduler.schedule(request({ model: "b:latest" }));
   assert.equal(choose("a", "b", "c"), "c");
-  await scheduler.place(request({ model: "c:latest" }));
+  await scheduler.schedule(request({ model: "c:latest" }));
   assert.equal(choose("a", "b", "c"), "b");
   assert.equal(choose("a"), undefined);
 });

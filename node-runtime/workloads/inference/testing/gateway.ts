@@ -173,28 +173,28 @@ function testFleet(backends: Backend[]): TestFleet {
 
 /** Picks the first eligible holder, and records the requests and their outcomes. */
 export interface TestScheduler extends Scheduler {
-  asked: PlacementRequest[];
+  received: PlacementRequest[];
   outcomes: { backend: string; outcome: Outcome }[];
   /** Remaining retries. */
   budget: number;
   coldStart: boolean;
-  /** If set, `place` rejects with this error. */
-  refusal: Error | undefined;
+  /** If set, `schedule` rejects with this error. */
+  rejection: Error | undefined;
 }
 
 function testScheduler(fleet: Fleet): TestScheduler {
   /** Like the real scheduler, it skips backends that reported busy. */
   const busy = new Set<string>();
   const scheduler: TestScheduler = {
-    asked: [],
+    received: [],
     outcomes: [],
     budget: 10,
     coldStart: false,
-    refusal: undefined,
+    rejection: undefined,
     queued: 0,
-    place: (request) => {
-      scheduler.asked.push(request);
-      if (scheduler.refusal !== undefined) return Promise.reject(scheduler.refusal);
+    schedule: (request) => {
+      scheduler.received.push(request);
+      if (scheduler.rejection !== undefined) return Promise.reject(scheduler.rejection);
       const holders = fleet.holders(request.model);
       if (holders.length === 0) return Promise.reject(new UnknownModelError(request.model));
       const chosen = holders.find(({ id, healthy }) => healthy && !request.exclude.has(id) && !busy.has(id));
@@ -233,7 +233,7 @@ export interface GatewayOptions {
   store?: Pick<Store, "txn">;
   now?: () => number;
   /** Slots for requests that other nodes forward. */
-  places?: number;
+  slots?: number;
 }
 
 /** A listening gateway and its components. */
@@ -256,7 +256,7 @@ const noStore: Pick<Store, "txn"> = { txn: () => Promise.reject(new Error("there
 
 /** Starts a gateway that stops with the test. */
 export async function startGateway(test: Pick<TestContext, "after">, options: GatewayOptions): Promise<Gateway> {
-  const { nodeId = "node-1", config: wire = {}, joinToken, store = noStore, now = Date.now, places = 100 } = options;
+  const { nodeId = "node-1", config: wire = {}, joinToken, store = noStore, now = Date.now, slots = 100 } = options;
   const config = readConfig({ system: "ollamamax", node: { id: nodeId }, ...wire });
   const { log, records } = recordingLog();
   const metrics = new Metrics("ollama_");
@@ -317,7 +317,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     refreshModels: () => Promise.resolve(),
     maxBlobBytes: () => 1_000_000,
     acquireSlot: () => {
-      if (entered >= places) return undefined;
+      if (entered >= slots) return undefined;
       entered += 1;
       const leave = (outcome: Outcome): void => {
         entered -= 1;

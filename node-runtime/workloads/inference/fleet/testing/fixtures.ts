@@ -87,7 +87,7 @@ export function announcedBackend(id: string, overrides: Partial<AnnouncedBackend
 export function liveBackend(
   id: string,
   options: {
-    differs?: Partial<AnnouncedBackend>;
+    overrides?: Partial<AnnouncedBackend>;
     local?: boolean;
     settings?: () => InferenceSettings;
     now?: () => number;
@@ -97,7 +97,7 @@ export function liveBackend(
   const settings = testSettings();
   const noop = () => undefined;
   return new LiveBackend({
-    announced: announcedBackend(id, options.differs),
+    announced: announcedBackend(id, options.overrides),
     local: options.local ?? false,
     settings: options.settings ?? (() => settings),
     now: options.now ?? (() => 0),
@@ -120,7 +120,7 @@ export interface StubOllama {
   tags: unknown[];
   processes: unknown[];
   /** Requested paths. */
-  readonly asked: string[];
+  readonly received: string[];
   stop(): Promise<void>;
   start(): Promise<void>;
 }
@@ -131,7 +131,7 @@ export async function startStubOllama(
 ): Promise<StubOllama> {
   let port = 0;
   let server: Server | undefined;
-  const asked: string[] = [];
+  const received: string[] = [];
   const handlers: Record<string, () => unknown> = {
     "/api/version": () => ({ version: stub.version }),
     "/api/tags": () => ({ models: stub.tags }),
@@ -140,7 +140,7 @@ export async function startStubOllama(
   const start = async () => {
     server = createServer((request, response) => {
       const path = request.url ?? "/";
-      asked.push(path);
+      received.push(path);
       const handler = handlers[path];
       response.writeHead(handler === undefined ? 404 : 200, { "content-type": "application/json" });
       response.end(JSON.stringify(handler?.() ?? { error: "not found" }));
@@ -161,7 +161,7 @@ export async function startStubOllama(
     version: "0.9.6",
     tags: models.map((name) => tagEntry(name)),
     processes: [],
-    asked,
+    received,
     start,
     stop,
   };

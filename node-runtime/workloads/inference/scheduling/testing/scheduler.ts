@@ -37,7 +37,7 @@ export function createScheduler(
     breakerChanged: changed,
   };
   const backends = announced.map(({ id, ...overrides }) =>
-    liveBackend(id, { differs: overrides, settings: () => settings, now, events }),
+    liveBackend(id, { overrides, settings: () => settings, now, events }),
   );
   const metrics = new Metrics("ollama_");
   const catalog = buildCatalog(backends);
