@@ -63,6 +63,9 @@ export const detailedResponse = healthResponse.extend({
   activity: z.record(z.string(), z.unknown()),
 });
 
+/** Reads the checks of any release. A later one may add a status. */
+export const checkListSchema = z.array(detailedResponse.shape.checks.element.extend({ status: z.string() }));
+
 export const dbResponse = z.object({
   status: z.enum(["healthy", "unhealthy"]),
   engine: z.string(),

@@ -1,5 +1,5 @@
 /** Checks the members of a cluster, and the health checks of the node that responds. */
-import { detailedResponse } from "@quorumkit/schema/internal/node-api/node.ts";
+import { checkListSchema, detailedResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { clusterHealthResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { getCurrentRegion } from "@quorumkit/components/internal/plan/regions/hosts.ts";
 import { count } from "../../options.ts";
@@ -10,7 +10,7 @@ import type { DeployedCluster } from "./state.ts";
 
 const member = clusterHealthResponse.shape.members.element.pick({ node_id: true, reachable: true, healthy: true });
 const clusterHealth = clusterHealthResponse.pick({ leader: true }).extend({ members: member.array() });
-const nodeHealth = detailedResponse.pick({ node_id: true, checks: true });
+const nodeHealth = detailedResponse.pick({ node_id: true }).extend({ checks: checkListSchema });
 
 export async function checkMembers(
   endpoint: Endpoint,

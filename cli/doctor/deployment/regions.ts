@@ -1,7 +1,7 @@
 /** Checks the links between standby regions, their replication, and whether regional failover is armed. */
-import { overviewSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
+import { overviewSchema, regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
-import type { z } from "zod";
+import { z } from "zod";
 import { docsPath } from "../../docs.ts";
 import { count } from "../../options.ts";
 import type { Finding } from "../checks.ts";
@@ -11,17 +11,21 @@ import { getTrustedCas, isClusterInternal } from "./endpoints.ts";
 import type { DeployedCluster } from "./state.ts";
 import { checkWrite, writeCheck } from "./write-probe.ts";
 
-const overviewWithUrls = overviewSchema.refine(({ regions }) => regions.every(({ url }) => URL.canParse(url)));
+/** A later release may add a role. */
+const statusFields = regionStatusSchema.extend({ role: z.string() }).nullable();
+const overviewFields = overviewSchema.extend({
+  regions: z.array(overviewSchema.shape.regions.element.extend({ url: z.url(), status: statusFields })),
+});
 
 /** All regions, as one of them sees them. */
-export type Overview = z.output<typeof overviewSchema>;
+export type Overview = z.output<typeof overviewFields>;
 
 /** The same limit as that of `quorumkit regions status`, in milliseconds. */
 const maxClockOffset = 5_000;
 const maxReplicationWait = 60_000;
 
 export function fetchOverview(endpoint: Endpoint, { client }: CheckContext): Promise<Overview> {
-  return client.json(endpoint, "/api/v1/regions", overviewWithUrls, { slow: true });
+  return client.json(endpoint, "/api/v1/regions", overviewFields, { slow: true });
 }
 
 /** Whether the first region serves without the witnesses, because the other regions do not exist yet. */

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { consensusResponse, integrityResponse, memberListSchema } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import {
+  checkListSchema,
   dbResponse,
   detailedResponse,
   readyResponse,
@@ -9,7 +10,7 @@ import {
   statusResponse,
 } from "@quorumkit/schema/internal/node-api/node.ts";
 import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
-import type { z } from "zod";
+import { z } from "zod";
 import {
   getErrorDetail,
   type NodeApiClient,
@@ -38,13 +39,18 @@ const readyFields = readyResponse.pick({
   leader: true,
   term: true,
 });
-const detailedFields = detailedResponse.pick({ phase: true, uptime_seconds: true, reasons: true, checks: true });
+const detailedFields = detailedResponse
+  .pick({ phase: true, uptime_seconds: true, reasons: true })
+  .extend({ checks: checkListSchema });
 const statusFields = statusResponse.pick({
   role: true,
   current_leader: true,
   term: true,
   commit_index: true,
   revision: true,
+});
+const consensusFields = consensusResponse.omit({ engine: true }).extend({
+  members: z.array(consensusResponse.shape.members.element.extend({ role: z.string() })),
 });
 const integrityFields = integrityResponse.pick({ status: true, differing: true, revision: true, reason: true });
 
@@ -61,7 +67,7 @@ async function gatherNode(client: NodeApiClient, target: NodeTarget): Promise<No
   const [detailed, status, consensus, members, resources, database] = await Promise.all([
     get("/api/v1/health/detailed", detailedFields),
     get("/api/status", statusFields),
-    get("/api/v1/consensus/state", consensusResponse),
+    get("/api/v1/consensus/state", consensusFields),
     get("/api/v1/cluster/members", memberListSchema, true),
     get("/api/health/resources", resourcesResponse.pick({ memory: true, disk: true })),
     get("/api/health/db", dbResponse.pick({ size_bytes: true })),
@@ -115,7 +121,7 @@ function parseBody<Body>(outcome: RequestOutcome, schema: z.ZodType<Body>): Body
 }
 
 function toObservedMembers(
-  consensus: z.output<typeof consensusResponse> | undefined,
+  consensus: z.output<typeof consensusFields> | undefined,
   members: z.output<typeof memberListSchema> | undefined,
 ): ObservedMember[] {
   const listed = new Map((members?.members ?? []).map((member) => [member.node_id, member]));
