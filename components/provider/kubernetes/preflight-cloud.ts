@@ -1,19 +1,11 @@
 /** The preflight checks for what the clouds' load balancer classes require. */
 import { z } from "zod";
 import { findReadinessGateLabel, gkeExternalClass } from "../../plan/regions/clouds.ts";
-import type { CheckFailure, Context } from "../core/handler.ts";
+import type { CheckFailure } from "../core/handler.ts";
 import { findObject } from "./discovery.ts";
 import { corePath } from "./objects.ts";
-import { type KubernetesRequests, unlessForbidden } from "./requests.ts";
-
-interface CheckContext extends Pick<Context, "log"> {
-  kubernetes: KubernetesRequests;
-  inputs: {
-    namespace: string;
-    createNamespace: boolean;
-    loadBalancers: readonly { service: string; className: string }[];
-  };
-}
+import type { CheckContext } from "./preflight-environment.ts";
+import { unlessForbidden } from "./requests.ts";
 
 export async function checkLoadBalancerClasses(context: CheckContext): Promise<CheckFailure[]> {
   await warnAboutReadinessGate(context);

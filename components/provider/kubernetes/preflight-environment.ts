@@ -16,7 +16,7 @@ import { readServiceAddress } from "./service-address.ts";
 
 type Inputs = z.output<typeof kubernetesPreflightInputs>;
 
-interface CheckContext extends Pick<Context, "log" | "signal"> {
+export interface CheckContext extends Pick<Context, "log" | "signal"> {
   kubernetes: KubernetesRequests;
   inputs: Inputs;
   /** The previous inputs; undefined for a new component. */
