@@ -44,9 +44,14 @@ export function probeCluster({ deployed, platform, signal }: ClusterHandle): Pro
   return platform.withNodes(async (nodes) => {
     const probes = await probeMembers(nodeApi(deployed.cluster, deployed.joinToken), nodes, signal);
     const members = probes.map((probe): MemberStatus => {
-      const { node, answer, view } = probe;
-      const state = isReady(probe) ? "ready" : answer === undefined ? "down" : "not ready";
-      const status = { id: node.id, state, reasons: answer?.reasons ?? [], redundancy: answer?.redundancy } as const;
+      const { node, response, view } = probe;
+      const state = isReady(probe) ? "ready" : response === undefined ? "down" : "not ready";
+      const status = {
+        id: node.id,
+        state,
+        reasons: response?.reasons ?? [],
+        redundancy: response?.redundancy,
+      } as const;
       if (!isView(view)) return status;
       const voters = view.members.filter(({ voter }) => voter).map(({ id }) => id);
       return { ...status, view: { clusterId: view.clusterId, leader: view.leader, voters } };
@@ -54,7 +59,7 @@ export function probeCluster({ deployed, platform, signal }: ClusterHandle): Pro
     // After a failed update the members may run a different config than the state records. They are still healthy.
     const anyConfig = probes.map((probe) => ({
       ...probe,
-      node: { ...probe.node, checksum: probe.answer?.checksum ?? "" },
+      node: { ...probe.node, checksum: probe.response?.checksum ?? "" },
     }));
     return { members, probes, problems: listUnmetConditions(anyConfig) };
   });

@@ -55,7 +55,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
   [
     "quorumkit:cluster:LeaderLast",
-    leaderLast({ connect: leaderApi, inspect: inspectNode, patience: readyTimeoutMs, gates }),
+    leaderLast({ connect: leaderApi, inspect: inspectNode, timeoutMs: readyTimeoutMs, gates }),
   ],
   ["quorumkit:kubernetes:ClusterPreflight", withRetries(preflight(connectKubernetes))],
   ["quorumkit:kubernetes:DriftRepair", withRetries(driftRepair(connectKubernetes))],

@@ -57,7 +57,7 @@ export function planWithPlacement<Plan>(
   { component, name, subject }: { component: pulumi.ComponentResource; name: string; subject: string },
   args: { readonly name: string },
   check: (args: Record<string, unknown>, directory: string) => Validation<Plan>,
-): PlanResult<Plan> & { place: ClusterPlacement } {
+): PlanResult<Plan> & { placement: ClusterPlacement } {
   const assumed = stateDirectory(pulumi.getProject(), pulumi.getStack(), name);
   let resolved: Record<string, unknown> = {};
   const { known, plan } = planArgs(component, subject, args, (value) => {
@@ -71,7 +71,7 @@ export function planWithPlacement<Plan>(
     if (value === undefined) throw problemsError(subject, errors, argsPath);
     return value;
   });
-  return { known, plan: placed as pulumi.Output<Plan>, place: placement };
+  return { known, plan: placed as pulumi.Output<Plan>, placement };
 }
 
 /** Throws if the overrides, which may come from a stack file, are malformed. */

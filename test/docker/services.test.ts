@@ -104,8 +104,8 @@ class Boxes extends pulumi.ComponentResource {
   constructor() {
     super("test:docker:Boxes", "boxes");
     const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
-    const place = { directory: pulumi.output(join(home, "files")), origin: pulumi.output(stack) };
-    const parent = { component: this, name: "boxes", overrides: {}, place };
+    const placement = { directory: pulumi.output(join(home, "files")), origin: pulumi.output(stack) };
+    const parent = { component: this, name: "boxes", overrides: {}, placement };
     const plan = pulumi.output({ cluster: "boxes", services: [planned] });
     const host = createHost({ ...parent, plan, dockerHost, option: "target.compose.docker_host" });
     const network = createNetwork({ ...parent, host, plan });
@@ -282,7 +282,7 @@ test("up creates a container that is healthy and hardened, and reads its files",
   assert.deepEqual([host.ReadonlyRootfs, host.CapDrop, host.Memory], [true, ["ALL"], 64 * 1024 * 1024]);
   assert.ok(host.Ulimits.some(({ Name: limit, Soft: soft }) => limit === "nofile" && soft === 4_096));
   assert.deepEqual(
-    mounts.filter(({ RW: rw }) => rw).map(({ Destination: place }) => place),
+    mounts.filter(({ RW: rw }) => rw).map(({ Destination: path }) => path),
     ["/data"],
   );
   assert.equal(config.Labels["quorumkit.stack"], `boxes/${name}`);

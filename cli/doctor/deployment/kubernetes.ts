@@ -51,8 +51,8 @@ export async function forwardToMember(
   if (members === undefined) return notChecked(name, "the state has no members", `pulumi up --stack ${context.stack}`);
   try {
     const api = await connect(members);
-    const responding = (await probe(api, members, false)).filter(({ answer: readiness }) => readiness !== undefined);
-    const chosen = responding.find(({ answer: readiness }) => readiness?.ready) ?? responding[0];
+    const responding = (await probe(api, members, false)).filter(({ response: readiness }) => readiness !== undefined);
+    const chosen = responding.find(({ response: readiness }) => readiness?.ready) ?? responding[0];
     const member = members.nodes.find(({ id }) => id === chosen?.node.id);
     if (member === undefined) {
       const fix = `npx quorumkit recover --stack ${context.stack}`;
@@ -76,7 +76,7 @@ export async function checkWitness(witness: DeployedStatefulSet, alone: boolean)
   } catch (error) {
     return notChecked(name, describeError(error), accessFix);
   }
-  const [{ node, answer: readiness, view } = { node: { id: witness.statefulSet } }] = statuses;
+  const [{ node, response: readiness, view } = { node: { id: witness.statefulSet } }] = statuses;
   if (readiness === undefined) {
     const fix = `kubectl --namespace ${witness.namespace} describe pod ${node.id}`;
     return { name, state: "failed", found: `${node.id} does not respond`, fix };

@@ -8,8 +8,8 @@ const pending = "backup password: waiting for the new password to be stored in t
 function wait(component: string, timeout: string, probe: () => string[] | undefined): Promise<void> {
   const urn = `urn:pulumi:prod::shop::quorumkit:${component}$quorumkit:host:NodeProcess::orders-process`;
   const respond = (): Promise<ReadyResponse | undefined> => {
-    const handingOver = probe();
-    return Promise.resolve(handingOver && ({ handingOver } as ReadyResponse));
+    const pendingRotations = probe();
+    return Promise.resolve(pendingRotations && ({ pendingRotations } as ReadyResponse));
   };
   return waitForOwnRotations({ urn, signal: new AbortController().signal }, respond, timeout);
 }

@@ -12,7 +12,7 @@ function isSingleNode(urn: string): boolean {
 /** Returns what a single node's rotation waits for. Empty for a member of a cluster. */
 export function listOwnRotations(urn: string, response: ReadyResponse | undefined): string[] {
   if (!isSingleNode(urn)) return [];
-  return response === undefined ? ["the node does not respond"] : (response.handingOver ?? []);
+  return response === undefined ? ["the node does not respond"] : (response.pendingRotations ?? []);
 }
 
 /** The caller must not roll back if this fails, because some locations may already have the new password. */

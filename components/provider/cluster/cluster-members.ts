@@ -30,7 +30,7 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
       if (changes.length > 0) return { notes: [...removed, ...added] };
       // Killed members are restarted by their own resources, which do not wait for each other.
       const statuses = await probeMembers(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
-      const down = statuses.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
+      const down = statuses.filter(({ response }) => response?.ready !== true).map(({ node }) => node.id);
       const notes = [
         ...down.map((id) => `waits for ${id}, which is not ready`),
         ...listBacklogs(statuses),
@@ -50,7 +50,7 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
       if (dropped.length > 0) {
         const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
         const probe = () => probeMembers(api, [...inputs.nodes, ...dropped], signal);
-        const { removals } = await prepareRemovals(probe, dropped, { patience: timeoutMs, signal });
+        const { removals } = await prepareRemovals(probe, dropped, { timeoutMs, signal });
         await removeMembers(api, removals, { log, signal });
       }
       const clusterId = await waitForCluster(

@@ -14,7 +14,7 @@ const restoreGraceMilliseconds = 2_000;
 
 export interface MemberStatus {
   node: ClusterNode;
-  answer: ReadyResponse | undefined;
+  response: ReadyResponse | undefined;
   /** A string is the reason why the node has no view; undefined if the view was not requested. */
   view: ClusterView | string | undefined;
 }
@@ -30,7 +30,7 @@ export function probeMembers(
     nodes.map(async (node) => {
       const response = await api.ready(node, signal);
       const view = response?.ready === true && isMultiMember ? await api.view(node, signal) : undefined;
-      return { node, answer: response, view };
+      return { node, response, view };
     }),
   );
 }
@@ -43,7 +43,7 @@ export function listUnmetConditions(statuses: readonly MemberStatus[]): string[]
 
 /** Lists the members that are missing copies or do not accept writes. Pure. */
 export function listBacklogs(statuses: readonly MemberStatus[], describe = describeBacklog): string[] {
-  return statuses.flatMap(({ node, answer: response, view }) => {
+  return statuses.flatMap(({ node, response, view }) => {
     // Only the view has the reason, because the readiness probe is unauthenticated.
     const listed = isView(view) ? view.members.find(({ id }) => id === node.id) : undefined;
     return describe(node.id, listed?.redundancy ?? response?.redundancy) ?? [];
@@ -52,14 +52,14 @@ export function listBacklogs(statuses: readonly MemberStatus[], describe = descr
 
 /** Lists the nodes that still accept the previous keys; the nodes complete the rotation themselves. Pure. */
 export function listPendingRotations(statuses: readonly MemberStatus[]): string[] {
-  return statuses.flatMap(({ node, answer: response }) =>
-    (response?.handingOver ?? []).map((line) => `${node.id} still accepts the old keys; ${line}`),
+  return statuses.flatMap(({ node, response }) =>
+    (response?.pendingRotations ?? []).map((line) => `${node.id} still accepts the old keys; ${line}`),
   );
 }
 
 /** Lists the members whose restore has failed with the planned config, with the causes. Pure. */
 export function listFailedRestores(statuses: readonly MemberStatus[]): string[] {
-  return statuses.flatMap(({ node, answer: response }) =>
+  return statuses.flatMap(({ node, response }) =>
     (response?.checksum === node.checksum ? response.reasons : [])
       .filter((reason) => reason.startsWith(restoreFailure))
       .map((reason) => `${node.id}: ${reason}`),
@@ -90,7 +90,7 @@ function listClusterProblems(statuses: readonly MemberStatus[]): string[] {
   return lines;
 }
 
-function listMemberProblems({ node, answer: response, view }: MemberStatus, isMultiMember: boolean): string[] {
+function listMemberProblems({ node, response, view }: MemberStatus, isMultiMember: boolean): string[] {
   if (response === undefined) return [`${node.id} does not respond at ${node.address}`];
   if (response.nodeId !== node.id) return [`${node.address} is ${response.nodeId}, not ${node.id}`];
   if (!response.ready) return [`${node.id} is not ready: ${response.reasons.join("; ")}`];
@@ -105,13 +105,13 @@ function listMemberProblems({ node, answer: response, view }: MemberStatus, isMu
 }
 
 /** Returns true if the expected node responded and is ready. */
-export function isReady({ node, answer: response }: MemberStatus): boolean {
+export function isReady({ node, response }: MemberStatus): boolean {
   return response?.ready === true && response.nodeId === node.id;
 }
 
 /** Returns true if the node serves from the embedded store. Any other planned members have yet to form a cluster with it. */
 export function isStandalone(status: MemberStatus): boolean {
-  return isReady(status) && status.answer?.standalone === true;
+  return isReady(status) && status.response?.standalone === true;
 }
 
 /** Returns the leader if all members that report a leader agree on it. */
@@ -136,10 +136,10 @@ export function followMembers(print: (line: string) => void): (statuses: readonl
   return (statuses) => {
     backlogs = listBacklogs(statuses.filter(isReady));
     const catchUp = measureCatchUp(
-      statuses.map(({ node, answer }) => ({ id: node.id, redundancy: answer?.redundancy })),
+      statuses.map(({ node, response }) => ({ id: node.id, redundancy: response?.redundancy })),
     );
     printBacklogs(catchUp);
-    return { ...measureStartup(statuses.map(({ answer }) => answer)), ...catchUp };
+    return { ...measureStartup(statuses.map(({ response }) => response)), ...catchUp };
   };
 }
 

@@ -76,7 +76,7 @@ const deps: LeaderLastDeps = {
     const rolls = model.made.get(container);
     return Promise.resolve(rolls === undefined ? undefined : { rolls });
   },
-  patience: 200,
+  timeoutMs: 200,
 };
 const handler = leaderLast(deps);
 
@@ -204,7 +204,7 @@ describe("update", () => {
         return api.ready(node, signal);
       },
     };
-    const patient = leaderLast({ ...deps, connect: () => starting, patience: 60_000 });
+    const patient = leaderLast({ ...deps, connect: () => starting, timeoutMs: 60_000 });
     await patient.update(context, "orders", inputs(3, "a"), inputs(3));
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
   });

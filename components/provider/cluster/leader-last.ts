@@ -78,7 +78,7 @@ export interface LeaderLastDeps {
   /** Returns undefined if the node does not exist. */
   inspect: (dockerHost: string | undefined, container: string) => Promise<RunningNode | undefined>;
   /** How long to wait for members to be ready and for a new leader, in milliseconds. */
-  patience: number;
+  timeoutMs: number;
 }
 
 /** The container label that stores the restart checksum. */
@@ -95,7 +95,7 @@ export async function inspectNode(dockerHost: string | undefined, container: str
   return rolls === undefined ? undefined : { rolls };
 }
 
-export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps): Handler {
+export function leaderLast({ connect, inspect, timeoutMs, gates }: LeaderLastDeps): Handler {
   /** Uses the live state, not the recorded state: an update may have been interrupted. */
   const findPendingRestarts = async ({ dockerHost, nodes }: Inputs): Promise<PendingRestarts> => {
     const running = await Promise.all(nodes.map(({ container }) => inspect(dockerHost, container)));
@@ -111,12 +111,12 @@ export function leaderLast({ connect, inspect, patience, gates }: LeaderLastDeps
     const rolling = await findPendingRestarts(inputs);
     if (rolling.size === 0 || inputs.nodes.length < 2) return;
     const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
-    const { kind } = await prepareRollout(api, createRolloutRequest(inputs, old, rolling), { patience, log, signal });
+    const { kind } = await prepareRollout(api, createRolloutRequest(inputs, old, rolling), { timeoutMs, log, signal });
     if (kind === "repair") return;
     for (const { container } of inputs.nodes) {
       gates?.set(container, async (context) => {
         // A rollout that has begun should outlast an election or a brief stall.
-        const options = { ...context, patience: 6 * patience, isInProgress: true };
+        const options = { ...context, timeoutMs: 6 * timeoutMs, isInProgress: true };
         const rest = await findPendingRestarts(inputs);
         if (rest.size > 0) await requireSafeRollout(api, createRolloutRequest(inputs, old, rest), options);
       });

@@ -56,19 +56,19 @@ interface RemovalsWithStatuses {
 }
 
 /**
- * Plans the removal of `dropped`, newest first, from the status of all current nodes. Retries for `patience` milliseconds,
+ * Plans the removal of `dropped`, newest first, from the status of all current nodes. Retries for `timeoutMs` milliseconds,
  * then throws if no remaining member is ready or the quorum would be lost.
  */
 export async function prepareRemovals(
   probe: () => Promise<readonly MemberStatus[]>,
   dropped: readonly ClusterNode[],
-  { patience, signal }: { patience: number; signal: AbortSignal },
+  { timeoutMs, signal }: { timeoutMs: number; signal: AbortSignal },
 ): Promise<RemovalsWithStatuses> {
   const plan = async () => {
     const statuses = await probe();
     return { statuses, removals: planMemberRemovals(statuses, dropped) };
   };
-  const { seen } = await poll(plan, ({ removals }) => "ids" in removals, patience, signal);
+  const { seen } = await poll(plan, ({ removals }) => "ids" in removals, timeoutMs, signal);
   const { statuses, removals } = seen;
   if ("ids" in removals) return { statuses, removals };
   throw new Error(

@@ -143,13 +143,13 @@ export function evaluateRollout(
 
 /** Polls until the members are ready and have caught up. Throws if the cluster cannot tolerate one of the restarts. */
 export function requireSafeRollout(api: NodeApi, request: RolloutRequest, options: WaitOptions): Promise<RolloutPlan> {
-  const { patience, signal } = options;
+  const { timeoutMs, signal } = options;
   const check = async () => {
     // During an election no member is ready, which must not be mistaken for a cluster that needs a repair.
     const { seen } = await poll(
       () => planRollout(api, request, signal),
       ({ plan }) => plan.kind !== "repair",
-      patience,
+      timeoutMs,
       signal,
     );
     return { ...seen, decision: toDecision(seen.plan), members: toMemberViews(seen.statuses) };
@@ -198,7 +198,7 @@ export function describeRolloutAction(plan: RolloutAction): string[] {
 async function transferLeadership(
   api: LeaderApi,
   { to, statuses }: { to: string; statuses: readonly MemberStatus[] },
-  { patience, signal }: WaitOptions,
+  { timeoutMs, signal }: WaitOptions,
 ): Promise<void> {
   const leader = findAgreedLeader(statuses);
   const via = (statuses.find(({ node }) => node.id === leader) ?? statuses.find(isReady))?.node;
@@ -206,7 +206,7 @@ async function transferLeadership(
   await api.transfer(via, to, signal);
   const nodes = statuses.map(({ node }) => node);
   const findLeader = async () => findAgreedLeader(await probeMembers(api, nodes, signal));
-  const { done } = await poll(findLeader, (id) => id === to, patience, signal);
+  const { done } = await poll(findLeader, (id) => id === to, timeoutMs, signal);
   if (done) return;
   throw new Error(
     `${to} did not become the leader after ${via.id} transferred the leadership to it. Nothing was changed`,

@@ -7,7 +7,7 @@ import { isReady, isView, type MemberStatus } from "./formation.ts";
 
 export interface WaitOptions extends Pick<Context, "log" | "signal"> {
   /** How long to wait for members to be ready and for a new leader, in milliseconds. */
-  patience: number;
+  timeoutMs: number;
   /** Other members have already been restarted. */
   isInProgress?: boolean;
 }
@@ -29,7 +29,7 @@ export function toMemberViews(statuses: readonly MemberStatus[]): MemberView[] {
     const status = statuses.find(({ node }) => node.id === id);
     const seen = listed.filter((member) => member.id === id);
     const ready = status === undefined ? !seen.some(({ unreachable }) => unreachable) : isReady(status);
-    const own = status?.answer?.redundancy;
+    const own = status?.response?.redundancy;
     return {
       id,
       voter: listed.length === 0 || seen.some(({ voter }) => voter),
@@ -55,15 +55,15 @@ export function createWaitLogger(log: Context["log"]): (reason: string) => Promi
 }
 
 /**
- * Polls until the restart is allowed. Members get `patience` to be ready, and then any time to catch up while they progress.
+ * Polls until the restart is allowed. Members get `timeoutMs` to be ready, and then any time to catch up while they progress.
  * @throws if the restart is still not allowed
  */
 export async function requireSafeRestart<Check extends { decision: StopDecision; members: readonly MemberView[] }>(
   ids: readonly string[],
   check: () => Promise<Check>,
-  { patience, isInProgress = false, log, signal }: WaitOptions,
+  { timeoutMs, isInProgress = false, log, signal }: WaitOptions,
 ): Promise<Check> {
-  let { seen } = await poll(check, ({ decision }) => decision.allowed || decision.catchingUp, patience, signal);
+  let { seen } = await poll(check, ({ decision }) => decision.allowed || decision.catchingUp, timeoutMs, signal);
   if (!seen.decision.allowed && seen.decision.catchingUp) {
     const logWait = createWaitLogger(log);
     const checkAndLog = async (): Promise<Check> => {

@@ -8,13 +8,13 @@ import { getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
 export type RemoteMembers = z.output<typeof remoteMemberSchema>[];
 
 /** Returns whether a node is only waiting for other members, at startup or after losing the quorum. */
-export function isWaitingForMembers({ node, answer: response }: MemberStatus): boolean {
+export function isWaitingForMembers({ node, response }: MemberStatus): boolean {
   if (response?.nodeId !== node.id) return false;
   return response.waitingForMembers || response.reasons.some((reason) => reason.includes("knows of no leader"));
 }
 
 /** Returns a line with the hosts and ports of the members that the node waits for, or of all remote members if it names none. */
-export function describeWaiting({ node, answer: response }: MemberStatus, remoteMembers: RemoteMembers): string {
+export function describeWaiting({ node, response }: MemberStatus, remoteMembers: RemoteMembers): string {
   const reasons = response?.reasons ?? [];
   const named = remoteMembers.filter(({ id }) => reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));
   const endpoints = (named.length > 0 ? named : remoteMembers).map(

@@ -76,7 +76,7 @@ async function requireCrossRegionQuorum(
 ): Promise<readonly MemberStatus[]> {
   const probe = () => probeMembers(api, nodes, options.signal, true);
   const isSafe = (statuses: readonly MemberStatus[]) => findCrossRegionBlocker(statuses, changes) === undefined;
-  const { seen: statuses } = await poll(probe, isSafe, options.patience, options.signal);
+  const { seen: statuses } = await poll(probe, isSafe, options.timeoutMs, options.signal);
   const blocker = findCrossRegionBlocker(statuses, changes);
   if (blocker === undefined) return statuses;
   throw new Error(

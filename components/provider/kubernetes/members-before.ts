@@ -60,7 +60,7 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
 
   /** Returns the new state. */
   const prepare = async ({ log, signal }: Context, inputs: Inputs, old: Properties): Promise<Properties> => {
-    const options = { log, signal, patience: parseDuration(inputs.patience) };
+    const options = { log, signal, timeoutMs: parseDuration(inputs.patience) };
     const query: StatusQuery = (api, nodes, plan) => prepareMemberChanges(api, nodes, plan, options);
     const { plan, statuses } = await queryMembers(inputs, old, signal, query);
     const admitted = [...listAddedNodes(old, inputs), ...listNonMembers(statuses, plan)];

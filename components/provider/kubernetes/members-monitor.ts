@@ -129,7 +129,7 @@ export class MembersMonitor {
     ]);
     const desired = { revision: status.updateRevision, rolls: rolloutChecksum };
     const withOldPassword = statuses.filter(
-      (each) => isReady(each) && passwordIds?.includes(each.answer?.backupPasswordId) === false,
+      (each) => isReady(each) && passwordIds?.includes(each.response?.backupPasswordId) === false,
     );
     const parts = await Promise.all(
       statuses.map(async (memberStatus, index) => {
@@ -142,7 +142,7 @@ export class MembersMonitor {
         if (problem !== undefined && listFailedRestores([memberStatus]).length > 0) problem.recovery = "unlikely";
         const text = problem === undefined ? undefined : await this.#explain(memberStatus, problem, signal);
         const isStale =
-          memberStatus.answer?.checksum !== memberStatus.node.checksum || withOldPassword.includes(memberStatus);
+          memberStatus.response?.checksum !== memberStatus.node.checksum || withOldPassword.includes(memberStatus);
         if (syncConfig && isStale && pod !== undefined && isUpToDate(pod, desired))
           await this.#triggerConfigSync(memberStatus, history, signal);
         return { id: memberStatus.node.id, problem, text, unrecoverable: this.#isUnrecoverable(history, problem) };
@@ -232,7 +232,7 @@ export class MembersMonitor {
         outdated: pod !== undefined && pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired),
         ready,
         up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable),
-        behind: describeBacklog(id, memberStatus.answer?.redundancy) !== undefined,
+        behind: describeBacklog(id, memberStatus.response?.redundancy) !== undefined,
         failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.timings.failingMs,
       };
     });
@@ -318,7 +318,7 @@ export class MembersMonitor {
   }
 
   /** Combines the information from Kubernetes with what the node itself reports. */
-  async #explain({ node, answer: response }: MemberStatus, problem: PodProblem, signal: AbortSignal): Promise<string> {
+  async #explain({ node, response }: MemberStatus, problem: PodProblem, signal: AbortSignal): Promise<string> {
     const { kubernetes, namespace, statefulSet } = this.#options;
     const { text, recovery, log, isRunning = false } = problem;
     if (isRunning && response !== undefined && response.reasons.length > 0)
@@ -363,7 +363,7 @@ export class MembersMonitor {
   /** A kubelet syncs a changed ConfigMap into a pod within a minute, or immediately if the pod changes. */
   async #triggerConfigSync(memberStatus: MemberStatus, history: PodHistory, signal: AbortSignal): Promise<void> {
     const { kubernetes, namespace, timings } = this.#options;
-    const { node, answer: response } = memberStatus;
+    const { node, response } = memberStatus;
     // A member whose restore has failed waits for a corrected config.
     const reloads =
       isReady(memberStatus) || response?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
@@ -380,7 +380,7 @@ export class MembersMonitor {
 /** Whether the pod is unready only because its member is missing copies. */
 function isCopying(status: MemberStatus, pod: Pod | undefined): boolean {
   if (pod === undefined || isPodReady(pod) || !isNodeRunning(pod)) return false;
-  return isReady(status) && !hasAllCopies(status.answer?.redundancy);
+  return isReady(status) && !hasAllCopies(status.response?.redundancy);
 }
 
 function findQuorumColocations(pods: readonly (Pod | undefined)[]): string[] {

@@ -143,7 +143,10 @@ describe("possible", () => {
     const backupPasswordId = getPublicPasswordId("new", String(news["joinToken"])) ?? assert.fail();
     for (const id of ids) responses.set(id, { backupPasswordId: id === "orders-2" ? "00000000" : backupPasswordId });
     await assert.rejects(update(), /:\norders-2 has not loaded the new backup password yet\nFix/);
-    responses.set("orders-2", { backupPasswordId, handingOver: ["backup password: waiting for the copy offsite"] });
+    responses.set("orders-2", {
+      backupPasswordId,
+      pendingRotations: ["backup password: waiting for the copy offsite"],
+    });
     await assert.rejects(update(), /the copy offsite/);
     responses.set("orders-2", { backupPasswordId });
     await update();

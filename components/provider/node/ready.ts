@@ -19,7 +19,7 @@ export interface ReadyResponse {
   /** True if startup continues as soon as other members are available. */
   waitingForMembers: boolean;
   /** One line per key that is being rotated. Earlier releases omit it. */
-  handingOver?: string[];
+  pendingRotations?: string[];
   /** Identifies the backup password that the node has loaded. Earlier releases omit it. */
   backupPasswordId?: string;
   /** Set if the node uses the embedded store, and so cannot have other members. Earlier releases do not report it. */
@@ -87,7 +87,7 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
     nodeId: data.node_id,
     reasons: data.reasons ?? [],
     waitingForMembers: data.waiting_for_members === true,
-    handingOver: data.handing_over ?? [],
+    pendingRotations: data.handing_over ?? [],
     ...(data.backup_password_id !== undefined && { backupPasswordId: data.backup_password_id }),
     ...(data.engine === "embedded" && { standalone: true }),
     ...parseRedundancy(data.redundancy),

@@ -191,7 +191,7 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
     await requireQuorumWithout(
       running,
       wanted,
-      { ...context, patience: probeTimeouts.update },
+      { ...context, timeoutMs: probeTimeouts.update },
       observed.response !== undefined,
     );
   }

@@ -48,7 +48,7 @@ test("computes the quorum size", () => {
   assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(quorumSize), [1, 2, 2, 3, 3, 4, 4]);
 });
 
-const options = { patience: 100, signal, log: () => Promise.resolve() };
+const options = { timeoutMs: 100, signal, log: () => Promise.resolve() };
 
 describe("allows a restart if the other members form a quorum", () => {
   for (const others of ["++", "++++", "+++-", "++.+", ""]) {

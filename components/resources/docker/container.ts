@@ -166,7 +166,7 @@ function containerArgs(context: ClusterContext, spec: ContainerSpec): docker.Con
       openFiles === undefined ? undefined : [{ name: "nofile", soft: openFiles, hard: openFiles }],
     ) as pulumi.Output<{ name: string; soft: number; hard: number }[]>,
     gpus: service.apply(({ gpus }) => (gpus === undefined ? undefined : gpuOption(gpus))) as pulumi.Output<string>,
-    name: getDockerName(context.place, name),
+    name: getDockerName(context.placement, name),
     image: getImageId(context.host, image),
     entrypoints: service.apply(({ entryPoint }) => entryPoint) as pulumi.Output<string[]>,
     command: service.command,
@@ -176,7 +176,12 @@ function containerArgs(context: ClusterContext, spec: ContainerSpec): docker.Con
       .apply(([network, { aliases }]) => [{ name: network, aliases: [...new Set([name, ...aliases])] }]),
     dnsOpts: [...dnsOptions],
     mounts: pulumi
-      .all([service, pulumi.all(volumes.map((volume) => volume.name)), pulumi.all(directories), context.place.origin])
+      .all([
+        service,
+        pulumi.all(volumes.map((volume) => volume.name)),
+        pulumi.all(directories),
+        context.placement.origin,
+      ])
       .apply(([planned, names, bound, stack]) => [
         ...bound.map(({ source, target }) => ({ type: "bind", source, target, readOnly: true })),
         ...hostMounts(planned, bound[0]?.source ?? ""),
@@ -194,7 +199,7 @@ function containerArgs(context: ClusterContext, spec: ContainerSpec): docker.Con
         .sort((a, b) => a.internal - b.internal),
     ),
     labels: pulumi
-      .all([service, context.cluster, checksum, context.place.origin])
+      .all([service, context.cluster, checksum, context.placement.origin])
       .apply(([planned, cluster, sum, stack]) =>
         Object.entries({
           ...planned.labels,

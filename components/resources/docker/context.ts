@@ -67,7 +67,7 @@ export interface ClusterContext extends Parent<DockerChildName> {
   /** Name of the cluster. */
   cluster: pulumi.Input<string>;
   /** Its directory contains the files that containers read, in one subdirectory per service. */
-  place: PlacementOutputs;
+  placement: PlacementOutputs;
   /** How long a container may take to become healthy, or a node to become ready. */
   startTimeout: pulumi.Input<string>;
 }

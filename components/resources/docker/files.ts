@@ -11,8 +11,8 @@ import { getDockerName, isCopied } from "./host.ts";
 import type { ClusterContext, ProvidedContents, ServiceShape } from "./context.ts";
 
 /** Returns the host directory that is mounted into a service at `path`. */
-export function hostDirectory({ place }: Pick<ClusterContext, "place">, service: string, path: string) {
-  return pulumi.interpolate`${place.directory}/${service}/${path.replaceAll(/[^A-Za-z0-9._-]+/g, "-").replace(/^-/, "")}`;
+export function hostDirectory({ placement }: Pick<ClusterContext, "placement">, service: string, path: string) {
+  return pulumi.interpolate`${placement.directory}/${service}/${path.replaceAll(/[^A-Za-z0-9._-]+/g, "-").replace(/^-/, "")}`;
 }
 
 /** Maps the name of each copy to its source path. Returns undefined if no files are copied. */
@@ -59,7 +59,7 @@ export function createFiles(
     ),
     copies: service.apply((each) => (each.files[0]?.directory === path ? getCopiedFiles(each) : undefined)),
     ...ownerArgs(service),
-    container: getDockerName(context.place, name),
+    container: getDockerName(context.placement, name),
     dockerHost: context.host.dockerHost,
     reload: planned.apply(({ reload }) => reload),
   };
@@ -123,7 +123,7 @@ export function createVolumes(
     (volume) =>
       new docker.Volume(
         `${context.name}-${volume.name}`,
-        override(context, "volume", { name: getDockerName(context.place, volume.name) }, ["name"]),
+        override(context, "volume", { name: getDockerName(context.placement, volume.name) }, ["name"]),
         {
           parent: context.component,
           provider: context.host.provider,

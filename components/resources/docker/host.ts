@@ -20,7 +20,7 @@ export function getDockerName({ origin }: Pick<PlacementOutputs, "origin">, serv
 }
 
 export interface HostContext extends Parent<DockerChildName> {
-  place: PlacementOutputs;
+  placement: PlacementOutputs;
   /** All services that will run on the host. */
   plan: pulumi.Output<ServicePlan>;
   /** As in DOCKER_HOST. It must be the local daemon, because containers read local files. */
@@ -34,12 +34,12 @@ export interface HostContext extends Parent<DockerChildName> {
  * host must be given the result.
  */
 export function createHost(context: HostContext): Host {
-  const { plan, place, dockerHost, option } = context;
-  const named = pulumi.all([plan, place.origin]);
+  const { plan, placement, dockerHost, option } = context;
+  const named = pulumi.all([plan, placement.origin]);
   const args: DockerHostArgs = {
     dockerHost,
     option,
-    stack: place.origin,
+    stack: placement.origin,
     cluster: plan.apply(({ cluster }) => cluster),
     subnet: plan.apply(({ subnet }) => subnet),
     images: plan.apply(({ services }) => {
@@ -96,15 +96,15 @@ export function getImageId({ check }: Pick<Host, "check">, image: docker.RemoteI
 }
 
 export interface NetworkContext extends Parent<DockerChildName> {
-  place: PlacementOutputs;
+  placement: PlacementOutputs;
   host: Host;
   plan: pulumi.Output<Pick<ServicePlan, "cluster" | "subnet">>;
 }
 
 /** Creates the network `<stack>-<cluster>`, on which services reach each other by name. */
 export function createNetwork(context: NetworkContext): docker.Network {
-  const { name, component, host, plan, place } = context;
-  const named = pulumi.all([plan, place.origin]);
+  const { name, component, host, plan, placement } = context;
+  const named = pulumi.all([plan, placement.origin]);
   const args: docker.NetworkArgs = {
     name: named.apply(([{ cluster }, stack]) => dockerName(stack, cluster)),
     driver: "bridge",

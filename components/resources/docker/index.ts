@@ -2,9 +2,9 @@
  * Creates Docker containers from service plans:
  *
  * ```typescript
- * const host = createHost({ component, name, overrides, place, plan, dockerHost, option: "target.compose.docker_host" });
- * const network = createNetwork({ component, name, overrides, place, host, plan });
- * const cluster = { component, name, overrides, host, network, cluster: spec.name, place, startTimeout };
+ * const host = createHost({ component, name, overrides, placement, plan, dockerHost, option: "target.compose.docker_host" });
+ * const network = createNetwork({ component, name, overrides, placement, host, plan });
+ * const cluster = { component, name, overrides, host, network, cluster: spec.name, placement, startTimeout };
  * const { nodes } = createNodes({ ...cluster, nodes: [...], joinToken });
  * const { ready } = createService({ ...cluster, shape: getServiceShape(planned), service, dependsOn: nodes.map((node) => node.ready) });
  * ```

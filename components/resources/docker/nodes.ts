@@ -85,7 +85,7 @@ export function createNodes(context: NodesContext): NodesChildren {
       nodes.map(({ shape, address }, index) => ({
         id: shape.name,
         address,
-        container: getDockerName(context.place, shape.name),
+        container: getDockerName(context.placement, shape.name),
         rolls: prepared[index]?.checksum ?? "",
       })),
     ),
@@ -168,7 +168,7 @@ function createNode(
     replaceWith: getReplaceTriggers(context, shape, volumes),
   });
   const readyArgs: NodeReadyArgs = {
-    container: getDockerName(context.place, shape.name),
+    container: getDockerName(context.placement, shape.name),
     containerId: container.id,
     dockerHost: host.dockerHost,
     address,
@@ -198,7 +198,7 @@ function configFileArgs(context: NodesContext, node: NodeArgs): NodeConfigFileAr
     files: pulumi.secret(siblingFiles),
     copies: service.apply(getCopiedFiles),
     ...ownerArgs(service),
-    container: getDockerName(context.place, shape.name),
+    container: getDockerName(context.placement, shape.name),
     dockerHost: context.host.dockerHost,
     address,
   };

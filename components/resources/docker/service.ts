@@ -1,9 +1,9 @@
 /** Runs a service as a Docker container, with its image, volumes and files. */
 import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
+import type { PlannedService } from "../../plan/service.ts";
 import { override } from "../children.ts";
 import { type ServiceFiles, ServiceReady, type ServiceReadyArgs } from "../host/docker.ts";
-import type { PlannedService } from "../../plan/service.ts";
 import { containerChecksum, createContainer, createImage } from "./container.ts";
 import { createFiles, createVolumes, getReplaceTriggers } from "./files.ts";
 import { getDockerName } from "./host.ts";
@@ -51,7 +51,7 @@ export function createService(context: ServiceContext): ServiceChildren {
     replaceWith: [...getReplaceTriggers(context, shape, volumes), ...replaceWith],
   });
   const readyArgs: ServiceReadyArgs = {
-    container: getDockerName(context.place, name),
+    container: getDockerName(context.placement, name),
     containerId: container.id,
     dockerHost: host.dockerHost,
     startTimeout,

@@ -63,7 +63,7 @@ export function createChildren(context: ComposeContext): Children {
   const dockerHost = target.dockerHost;
   const host = createHost({
     ...common,
-    place: placement,
+    placement,
     plan: services,
     dockerHost,
     option: "target.compose.docker_host",
@@ -71,7 +71,7 @@ export function createChildren(context: ComposeContext): Children {
   // Generate no secrets if the host check fails. They would stay in the state and take the place of the originals once an
   // alias is added.
   const parent = { parent: component, dependsOn: [host.check] };
-  const network = createNetwork({ ...common, place: placement, host, plan: services });
+  const network = createNetwork({ ...common, placement, host, plan: services });
   const token = createToken(context, "token", parent);
   const adminToken = createToken(context, "admin-token", parent);
   const backups = createToken(context, "backup-password", parent);
@@ -81,7 +81,7 @@ export function createChildren(context: ComposeContext): Children {
     host,
     network,
     cluster: placement.cluster,
-    place: placement,
+    placement,
     startTimeout: target.startTimeout,
   };
   const nodeShapes = shapes.filter(({ kind }) => kind === "node");

@@ -69,11 +69,7 @@ export class LocalCluster extends ClusterComponent {
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
-    const {
-      known,
-      plan,
-      place: placement,
-    } = planWithPlacement({ component: this, name, subject }, cluster, planLocalCluster);
+    const { known, plan, placement } = planWithPlacement({ component: this, name, subject }, cluster, planLocalCluster);
 
     this.nodes = createChildren({
       component: this,

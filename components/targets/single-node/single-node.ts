@@ -76,13 +76,10 @@ export class SingleNode extends ClusterComponent {
     const runOn = optionAt(cluster, "target.single_node.run_on");
     const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
     // On a remote host, the spec determines the node's paths.
-    const {
-      known,
-      plan,
-      place: placement,
-    } = runOn === "systemd"
-      ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), place: undefined }
-      : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
+    const { known, plan, placement } =
+      runOn === "systemd"
+        ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), placement: undefined }
+        : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
 
     const node = plan.apply((planned) => planned.node);
     const connectHost = plan.apply(getConnectHost);

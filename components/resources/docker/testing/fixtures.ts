@@ -64,8 +64,8 @@ export function createClusterContext(
   plan: pulumi.Output<ServicePlan>,
   overrides: Partial<Record<DockerChildName, Override>> = {},
 ): ClusterContext {
-  const place = { directory: pulumi.output("/var/lib/state"), origin: pulumi.output("project/stack") };
-  const parent = { component: new Parent(), name: "orders", overrides, place };
+  const placement = { directory: pulumi.output("/var/lib/state"), origin: pulumi.output("project/stack") };
+  const parent = { component: new Parent(), name: "orders", overrides, placement };
   const host = createHost({ ...parent, plan, dockerHost, option: "target.compose.docker_host" });
   const network = createNetwork({ ...parent, host, plan });
   return { ...parent, host, network, cluster: "orders", startTimeout: "90s" };
