@@ -21,21 +21,21 @@ test("bash completes commands, options, choices and stacks", async (t) => {
   mkdirSync(join(directory, "stacks"));
   writeFileSync(join(directory, "Pulumi.yaml"), "name: shop\nstackConfigDir: stacks\n");
   for (const name of ["dev", "prod.eu"]) writeFileSync(join(directory, "stacks", `Pulumi.${name}.yaml`), "");
-  const asked = {
+  const requested = {
     "quorumkit do": "doctor",
     "quorumkit validate --js": "--json",
     "quorumkit init --target ": "single-node local-cluster compose kubernetes",
     "quorumkit doctor --stack ": "dev prod.eu",
     "quorumkit render --output ": "",
   };
-  const lines = Object.keys(asked).map((line) => {
+  const lines = Object.keys(requested).map((line) => {
     const words = line.split(" ").map((word) => `"${word}"`);
     return `COMP_WORDS=(${words.join(" ")}); COMP_CWORD=${words.length - 1}; _quorumkit; echo "\${COMPREPLY[*]}"`;
   });
   const input = [await script("bash"), ...lines].join("\n");
   const { stdout, stderr } = spawnSync("bash", ["--norc"], { input, encoding: "utf8", cwd: directory });
   assert.equal(stderr, "");
-  assert.deepEqual(stdout.trimEnd().split("\n"), Object.values(asked).join("\n").trimEnd().split("\n"));
+  assert.deepEqual(stdout.trimEnd().split("\n"), Object.values(requested).join("\n").trimEnd().split("\n"));
 });
 
 test("zsh and fish get the same completions", async () => {

@@ -113,7 +113,7 @@ function getRequiredMaterials({ spec, services: { cluster, services } }: Compose
   );
   if (names.has(webUiUsers)) names.add("grafana-password");
   return {
-    drawn: ["join-token", adminToken, "grafana-password", backupPassword].filter((name) => names.has(name)),
+    secretNames: ["join-token", adminToken, "grafana-password", backupPassword].filter((name) => names.has(name)),
     ...(nodes.length === 0 ? {} : { certificates: { clusterName: cluster, nodes } }),
   };
 }

@@ -12,7 +12,7 @@ import { randomToken } from "@quorumkit/components/internal/provider/security/ra
 
 export interface RequiredMaterials {
   /** Secrets to generate, by their names in the plan: `join-token`, `grafana-password`. */
-  drawn: readonly string[];
+  secretNames: readonly string[];
   /** The CA and its certificates. Omitted if the nodes need none. */
   certificates?: { clusterName: string; nodes: CertificateSubject[] };
   /** Name of the file that stores the certificates. */
@@ -35,12 +35,12 @@ interface CertificatesState {
 /** Creates missing materials in `directory`, renews certificates that expire soon, and keeps the rest. */
 export async function ensureMaterials(
   directory: string,
-  { drawn, certificates, certificatesFile = defaultCertificatesFile }: RequiredMaterials,
+  { secretNames, certificates, certificatesFile = defaultCertificatesFile }: RequiredMaterials,
   now: () => number,
 ): Promise<ProvidedMaterials> {
   const texts: Record<string, string> = {};
   const notes: string[] = [];
-  for (const name of drawn) texts[name] = await ensureToken(join(directory, name), name, notes);
+  for (const name of secretNames) texts[name] = await ensureToken(join(directory, name), name, notes);
   if (certificates !== undefined) {
     const file = join(directory, certificatesFile);
     const state = await ensureCertificates(file, certificates, now, notes);

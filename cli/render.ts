@@ -71,16 +71,16 @@ async function render({ stack, output, discover }: RenderOptions, context: CliCo
   const path = resolve(context.directory, output);
   const directory = await claimDirectory(path, { cluster: clusterName, kind: "kubernetes" });
   const { materialsPath } = directory;
-  const { drawn, certificates } = getRequiredMaterials(plan);
+  const { secretNames, certificates } = getRequiredMaterials(plan);
   const wanted = {
-    drawn,
+    secretNames: secretNames,
     // `kubectl apply --recursive` would treat a .json file as a manifest. Directories from earlier releases keep their CA in
     // a .json file.
     ...(existsSync(join(materialsPath, defaultCertificatesFile)) ? {} : { certificatesFile: "certificates" }),
     ...(certificates ? { certificates: { clusterName, nodes: certificateSubjects(plan) } } : {}),
   };
   const { texts, notes } = await ensureMaterials(materialsPath, wanted, context.now);
-  const nameKey = drawn.includes("join-token") ? {} : { "name-key": await ensureNameKey(materialsPath) };
+  const nameKey = secretNames.includes("join-token") ? {} : { "name-key": await ensureNameKey(materialsPath) };
   const objects = resolveObjects(plan, { ...texts, ...nameKey });
   await writeDirectory(directory, toFiles(objects));
   return {

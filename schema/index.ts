@@ -12,6 +12,7 @@ export {
 } from "./cluster-spec.ts";
 export {
   implicitDefaults,
+  /** @deprecated Use `implicitDefaults`. */
   implicitDefaults as chosenValues,
   engineOfNode,
   p2pRuns,
@@ -41,7 +42,11 @@ export { hostAndPortPattern, hostPattern } from "./kit/address.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
 export { type Change, listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "./kit/changes.ts";
 export { formatDuration, parseDuration } from "./kit/duration.ts";
-export { describeJsonSyntaxError, describeJsonSyntaxError as describeJsonFault } from "./kit/json-syntax-error.ts";
+export {
+  describeJsonSyntaxError,
+  /** @deprecated Use `describeJsonSyntaxError`. */
+  describeJsonSyntaxError as describeJsonFault,
+} from "./kit/json-syntax-error.ts";
 export { type LocatedDocument, readLocated } from "./kit/locate.ts";
 export { decodeText, dialectOf, type Location, type SyntaxProblem } from "./kit/read-yaml.ts";
 export { valueAt } from "./kit/problems.ts";
@@ -62,18 +67,21 @@ export { isLoopback } from "./concerns/loopback.ts";
 export {
   commonHostOf,
   minStopDelaySeconds,
+  /** @deprecated Use `minStopDelaySeconds`. */
   minStopDelaySeconds as leastStopSeconds,
   stopPhasesSeconds,
 } from "./concerns/kubernetes.ts";
 export { listenPort } from "./concerns/p2p.ts";
 export {
   getInitialPrimary,
+  /** @deprecated Use `getInitialPrimary`. */
   getInitialPrimary as firstPrimaryOf,
   type Region,
   regionChecks,
   regionsWithData,
   roundTripBetween,
   failoverDelayMilliseconds,
+  /** @deprecated Use `failoverDelayMilliseconds`. */
   failoverDelayMilliseconds as takeOverMilliseconds,
   type Timing,
   timingOf,
@@ -103,6 +111,7 @@ export {
   /** @deprecated Use `NetworkExposure`. */
   type NetworkExposure as Reach,
   getNetworkExposure,
+  /** @deprecated Use `getNetworkExposure`. */
   getNetworkExposure as reachOf,
 } from "./reach.ts";
 export { hasCredential } from "./rules/security.ts";

@@ -13,8 +13,8 @@ function compose(more: Record<string, unknown>): { access: string[]; told: strin
 }
 
 test("a Compose cluster is reachable only from this host", () => {
-  const { access, told } = compose({ target: { kind: "compose" } });
-  assert.equal(told, undefined);
+  const { access, told: reported } = compose({ target: { kind: "compose" } });
+  assert.equal(reported, undefined);
   assert.deepEqual(access, [
     "nodes on 127.0.0.1:8080, 8081, 8082 for this host: no authentication except on admin paths",
     "load-balancer on 127.0.0.1:80 for this host: no authentication except on admin paths",

@@ -1,5 +1,12 @@
 /** Describes, for previews, which ports a cluster exposes and what authentication they require. Pure. */
-import { type ClusterSpec, clientTlsOf, isLoopback, type NodeConfig, reachOf, snakeCase } from "@quorumkit/schema";
+import {
+  type ClusterSpec,
+  clientTlsOf,
+  isLoopback,
+  type NodeConfig,
+  getNetworkExposure,
+  snakeCase,
+} from "@quorumkit/schema";
 import { groupBy } from "@quorumkit/schema/internal/kit/maps.ts";
 import { bracketIpv6, type Endpoint } from "./endpoints.ts";
 import type { PlannedNode } from "./plan.ts";
@@ -99,7 +106,7 @@ export function describeListeners(listeners: readonly Listener[]): string[] {
 
 /** Returns the notice lines for a cluster that other hosts can reach, or undefined if they cannot. */
 export function describeExposure(spec: ClusterSpec, listeners: readonly Listener[]): string[] | undefined {
-  if (reachOf(spec) === "machine") return undefined;
+  if (getNetworkExposure(spec) === "machine") return undefined;
   const options = `security.auth.enabled and ${snakeCase(clientTlsOf(spec))}.tls.enabled`;
   return [
     "the cluster is reachable from other hosts:",

@@ -1,6 +1,6 @@
 /** Turns a cluster spec into a plan: the desired state as plain data. Deterministic, and does no I/O. */
 import {
-  chosenValues,
+  implicitDefaults,
   configChecksum,
   listChanges,
   nodeConfigSchema,
@@ -67,7 +67,7 @@ export function planCluster(spec: ClusterSpec, placement: Placement = {}): Plan 
  */
 function deriveMinimalConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
   let [spec, configs] = [given, derive(given)];
-  for (const option of Object.keys(chosenValues)) {
+  for (const option of Object.keys(implicitDefaults)) {
     const path = option.split(".");
     if (valueAt(spec, path) === undefined) continue;
     const leaner = without(spec, path) as ClusterSpec;

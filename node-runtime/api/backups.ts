@@ -62,7 +62,7 @@ export function backupRoutes(app: App, deps: AppDeps): void {
         return forwardToWriter(deps, query, {
           method: "GET",
           path: `${path}?${search.toString()}&${forwardedParam}`,
-          answer: backupsResponse,
+          schema: backupsResponse,
           timeoutMilliseconds: listTimeoutMilliseconds,
         });
       }
@@ -108,7 +108,7 @@ export function backupRoutes(app: App, deps: AppDeps): void {
       return forwardToWriter(deps, query, {
         method: "POST",
         path: `${path}?${forwardedParam}`,
-        answer: backupResponse,
+        schema: backupResponse,
         timeoutMilliseconds: backupTimeoutMilliseconds,
       });
     },
@@ -176,7 +176,7 @@ async function forwardToWriter<Body>(
   }
   try {
     const url = resolveNodeApiUrl(live.current, { nodeId: backupNode, address });
-    return (await peers.call({ url, ...request })).answer;
+    return (await peers.call({ url, ...request })).body;
   } catch (error) {
     const { conflict } = await readBackupStatus(deps.store);
     throw toForwardingProblem(backupNode, error, conflict === null ? {} : conflictMembers);

@@ -113,18 +113,16 @@ export function clusterRoutes(app: App, deps: AppDeps): void {
         reason: checks.flatMap(({ reason }) => reason ?? []).join("; ") || null,
         leader: cluster.raftStatus().leader,
         quorum,
-        members: reports.map(
-          ({ member, reachable, healthy, roundTripMilliseconds, complaints, error, redundancy }) => ({
-            node_id: getMemberName(member),
-            reachable,
-            healthy,
-            voter: !member.learner,
-            round_trip_ms: roundTripMilliseconds,
-            complaints: [...complaints],
-            error,
-            redundancy: toRedundancyReport(redundancy),
-          }),
-        ),
+        members: reports.map(({ member, reachable, healthy, roundTripMilliseconds, errors, error, redundancy }) => ({
+          node_id: getMemberName(member),
+          reachable,
+          healthy,
+          voter: !member.learner,
+          round_trip_ms: roundTripMilliseconds,
+          complaints: [...errors],
+          error,
+          redundancy: toRedundancyReport(redundancy),
+        })),
         checked_at: at.toISOString(),
       };
     },

@@ -56,7 +56,7 @@ export function consensusRoutes(app: App, deps: AppDeps): void {
           raft_index: report.raftIndex,
           applied_index: report.appliedIndex,
           version: report.version,
-          complaints: [...report.complaints],
+          complaints: [...report.errors],
           error: report.error,
         })),
       };

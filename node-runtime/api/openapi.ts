@@ -124,7 +124,7 @@ export async function registerOpenApi(
       ],
     },
     transform: (document) => {
-      const schema = completeSchema(document.route, getSecurity(document.route, formation.gate));
+      const schema = completeSchema(document.route, getSecurity(document.route, formation.authenticator));
       return nameWildcard(jsonSchemaTransform({ ...document, schema }));
     },
     transformObject: (document) => markOptionalBodies(jsonSchemaTransformObject(document)),

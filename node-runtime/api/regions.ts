@@ -47,7 +47,7 @@ export function regionRoutes(app: App, deps: AppDeps): void {
 /** Rejects the requests of a scope, before their body is read, unless this region is the primary. */
 export function requirePrimaryRegion(app: App, { regions }: AppDeps): void {
   if (regions === undefined) return;
-  const { standing: roleTracker } = regions.region;
+  const { roleTracker } = regions.region;
   app.addHook("onRequest", async (request, reply) => {
     const { config } = request.routeOptions;
     if (config.anyRegion === true) return;
@@ -71,7 +71,7 @@ export function requirePrimaryRegion(app: App, { regions }: AppDeps): void {
 
 function dnsCheckRoutes(app: App, deps: AppDeps): void {
   const response = z.object({ ok: z.boolean() });
-  const roleTracker = deps.regions?.region.standing;
+  const roleTracker = deps.regions?.region.roleTracker;
   const hasQuorum = () => getCluster(deps).raftStatus().leader !== null;
   const checks = [
     [
@@ -122,7 +122,7 @@ function inspectionRoutes(app: App, deps: AppDeps): void {
     requireRegions(deps).region.status(),
   );
   app.get(`${regionsPath}/digest`, routeOptions("Get a digest of this region's replicated keys", digestSchema), () =>
-    digestReplicatedKeys(requireRegions(deps).region.parts.store),
+    digestReplicatedKeys(requireRegions(deps).region.deps.store),
   );
   app.get(
     `${regionsPath}/set-aside`,
@@ -135,7 +135,7 @@ function inspectionRoutes(app: App, deps: AppDeps): void {
         response: { 200: unreplicatedWritesSchema, ...problemResponses(400), ...errorResponses },
       },
     },
-    ({ query }) => listUnreplicated(requireRegions(deps).region.parts.store, query.cursor),
+    ({ query }) => listUnreplicated(requireRegions(deps).region.deps.store, query.cursor),
   );
   app.delete(
     `${regionsPath}/set-aside`,
@@ -151,7 +151,7 @@ function inspectionRoutes(app: App, deps: AppDeps): void {
       },
     },
     async ({ query: { count } }) => {
-      if (await clearUnreplicated(requireRegions(deps).region.parts.store, count)) return { cleared: count };
+      if (await clearUnreplicated(requireRegions(deps).region.deps.store, count)) return { cleared: count };
       throw new ApiProblem(
         "conflict",
         `the number of unreplicated writes is not ${count}, or more are still being collected; list them again`,
@@ -175,7 +175,7 @@ function streamRoute(app: App, deps: AppDeps): void {
       },
     },
     async ({ body }, reply) => {
-      const { store, settings } = requireRegions(deps).region.parts;
+      const { store, settings } = requireRegions(deps).region.deps;
       const { state } = await readState(store);
       const { position } = state;
       if (state.role === "standby" || position?.epoch !== body.epoch) {

@@ -94,7 +94,7 @@ function prepareRoute(route: RouteOptions, deps: AppDeps): void {
       ...(route.onRequest === undefined ? [] : [route.onRequest].flat()),
     ];
   }
-  if (route.config.peers === true) allowSignedRequests(route, deps.formation.gate);
+  if (route.config.peers === true) allowSignedRequests(route, deps.formation.authenticator);
 }
 
 /** Whether the caller was rejected rather than the request: bad or missing credentials, limits, or a foreign node. */

@@ -13,9 +13,9 @@ import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { main } from "./main.ts";
 
 function listener() {
-  const said: string[] = [];
-  const say = (text: string) => said.push(text);
-  return { said, output: { json: false, out: say, err: say, style: (_format: unknown, text: string) => text } };
+  const output: string[] = [];
+  const say = (text: string) => output.push(text);
+  return { said: output, output: { json: false, out: say, err: say, style: (_format: unknown, text: string) => text } };
 }
 
 test("lists backups from the storage if no node responds", async (t) => {

@@ -233,6 +233,6 @@ function showProgress(fetchBackups: () => Promise<BackupList>, output: Output): 
     },
     // The backup request itself reports errors.
     onError: () => undefined,
-    backoffMilliseconds: { first: 1_000, most: 10_000 },
+    backoffMilliseconds: { initial: 1_000, max: 10_000 },
   });
 }

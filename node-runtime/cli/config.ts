@@ -120,9 +120,9 @@ function formatFileList(files: ConfigFiles): string {
   return toFileList(files).join(", ");
 }
 
-async function sameFiles(theirs: readonly string[], mine: readonly string[]): Promise<boolean> {
-  if (theirs.length !== mine.length) return false;
-  const same = await Promise.all(theirs.map((path, position) => samePath(path, mine[position] ?? "")));
+async function sameFiles(running: readonly string[], local: readonly string[]): Promise<boolean> {
+  if (running.length !== local.length) return false;
+  const same = await Promise.all(running.map((path, position) => samePath(path, local[position] ?? "")));
   return !same.includes(false);
 }
 

@@ -79,10 +79,10 @@ type StubResponses = Readonly<Record<string, { status?: number; body: unknown }>
 
 /** Starts a stub node and writes its config file. */
 async function startStubNode(t: TestContext, responses: StubResponses) {
-  const asked: { call: string; authorization: string | undefined }[] = [];
+  const requested: { call: string; authorization: string | undefined }[] = [];
   const server = createServer((request: IncomingMessage, response) => {
     const call = `${request.method ?? ""} ${request.url ?? ""}`;
-    asked.push({ call, authorization: request.headers.authorization });
+    requested.push({ call, authorization: request.headers.authorization });
     const { status = 200, body } = responses[call] ?? { status: 404, body: { detail: `no route ${call}` } };
     response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
   });
@@ -98,13 +98,13 @@ async function startStubNode(t: TestContext, responses: StubResponses) {
     file,
     `system: ollamamax\nnode: { id: models-1 }\napi: { port: ${port} }\nsecurity: { admin_token: ${token} }\n`,
   );
-  return { file, asked };
+  return { file, asked: requested };
 }
 
 const listed: StubResponses = { "GET /api/v1/inference/backends": { body: { backends: fleet } } };
 
 test("backends prints a table, or the API's document with --json", async (t) => {
-  const { file, asked } = await startStubNode(t, listed);
+  const { file, asked: requested } = await startStubNode(t, listed);
   const { code, out, err } = await run("backends", "--config", file);
   assert.deepEqual([code, err], [0, ""]);
   assert.deepEqual(out.split("\n"), [
@@ -117,7 +117,7 @@ test("backends prints a table, or the API's document with --json", async (t) => 
   ]);
   const json = await run("backends", "--config", file, "--json");
   assert.deepEqual(JSON.parse(json.out), { ok: true, backends: fleet });
-  assert.deepEqual(new Set(asked.map(({ authorization }) => authorization)), new Set([`Bearer ${token}`]));
+  assert.deepEqual(new Set(requested.map(({ authorization }) => authorization)), new Set([`Bearer ${token}`]));
 });
 
 test("models shows the locations of copies and which are loaded, outdated or missing", async (t) => {
@@ -178,7 +178,7 @@ describe("drain", () => {
   const done = (id: string, draining: boolean) => ({ body: { id, draining } });
 
   test("drains one model server or all of a node's", async (t) => {
-    const { file, asked } = await startStubNode(t, {
+    const { file, asked: requested } = await startStubNode(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-1/local/drain": done("models-1/local", true),
       "POST /api/v1/inference/backends/models-1/gpu/drain": done("models-1/gpu", true),
@@ -201,7 +201,7 @@ describe("drain", () => {
     const back = await run("undrain", "models-1/gpu", "--config", file);
     assert.equal(back.out, "models-1/gpu receives requests again");
     assert.deepEqual(
-      asked.map(({ call }) => call).filter((call) => call.startsWith("POST")),
+      requested.map(({ call }) => call).filter((call) => call.startsWith("POST")),
       [
         "POST /api/v1/inference/backends/models-1/local/drain",
         "POST /api/v1/inference/backends/models-1/local/drain",
@@ -212,7 +212,7 @@ describe("drain", () => {
   });
 
   test("suggests the closest match for an unknown name and changes nothing", async (t) => {
-    const { file, asked } = await startStubNode(t, listed);
+    const { file, asked: requested } = await startStubNode(t, listed);
     const near = await run("drain", "models-1/locla", "--config", file);
     assert.deepEqual(near, {
       code: 1,
@@ -224,7 +224,7 @@ describe("drain", () => {
     const { error, known } = JSON.parse(far.out) as { error: string; known: string[] };
     assert.match(error, /; the model servers are models-1\/local, models-1\/gpu, models-2\/local$/);
     assert.deepEqual(known, ["models-1/local", "models-1/gpu", "models-2/local", "models-1", "models-2"]);
-    assert.ok(asked.every(({ call }) => call.startsWith("GET ")));
+    assert.ok(requested.every(({ call }) => call.startsWith("GET ")));
   });
 
   test("can be undone for a removed model server, and reports a name that the node does not know", async (t) => {

@@ -2,7 +2,13 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { memberListSchema } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { decideStop, type MemberView, quorumSize } from "@quorumkit/schema/internal/stop-rule.ts";
-import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPhasesSeconds } from "@quorumkit/schema";
+import {
+  engineOfNode,
+  minStopDelaySeconds,
+  type NodeConfig,
+  parseDuration,
+  stopPhasesSeconds,
+} from "@quorumkit/schema";
 import { checkConfig } from "../config/load.ts";
 import { readValidOptions } from "../config/valid-options.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest, type NodeResponse } from "../cluster/node-api-client.ts";
@@ -100,14 +106,14 @@ export async function preStopCommand(
   const { config, ignored } = await readValidOptions(source);
   if (ignored.length > 0) output.out(`ignoring invalid options: ${ignored.join(", ")}`);
   // Services keep routing requests here until the termination has propagated to every Kubernetes node.
-  const propagated = delay(leastStopSeconds * 1_000);
+  const propagated = delay(minStopDelaySeconds * 1_000);
   return waitUntilSafeToStop(config, computeHookTimeout(gracePeriod, config), output).finally(() => propagated);
 }
 
 /** Returns the part of the grace period that the node's own shutdown does not need, in milliseconds. */
 export function computeHookTimeout(gracePeriod: number, { api }: Pick<NodeConfig, "api">): number {
   const stop = parseDuration(api.drainTimeout) + stopPhasesSeconds * 1_000;
-  return Math.max(gracePeriod - stop, leastStopSeconds * 1_000);
+  return Math.max(gracePeriod - stop, minStopDelaySeconds * 1_000);
 }
 
 async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: Output): Promise<void> {

@@ -53,9 +53,9 @@ test("opens after three consecutive failures, allows one trial call, then closes
   assert.deepEqual(states()["api/node-2"], true);
   await assert.rejects(call("node-2"), CircuitOpen, "one failed attempt is enough to leave it alone again");
   wait();
-  const answer = call("node-2");
+  const response = call("node-2");
   assert.equal(states()["api/node-2"], true, "until the answer is there");
-  assert.equal(await answer, "answer");
+  assert.equal(await response, "answer");
   assert.equal(states()["api/node-2"], false);
 });
 

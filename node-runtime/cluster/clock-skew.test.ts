@@ -38,9 +38,9 @@ test("the error of a reading is at most half the round-trip time, however asymme
 
 /** Starts a node whose clock is ahead by the given time, and returns a query as node-1. Both clocks are frozen. */
 async function startNodeAhead(t: TestContext, milliseconds: number): Promise<{ ask: QueryPeerClock; address: string }> {
-  const [own, place, third] = await allocateEndpoints("node-1", "node-2", "node-3");
-  assert.ok(own !== undefined && place !== undefined && third !== undefined);
-  const peer = createTestConfig(place, [own, third], await createTestDirectory(t));
+  const [own, location, third] = await allocateEndpoints("node-1", "node-2", "node-3");
+  assert.ok(own !== undefined && location !== undefined && third !== undefined);
+  const peer = createTestConfig(location, [own, third], await createTestDirectory(t));
   const time = Date.now();
   const { url } = await startNode(t, peer, { now: () => time + milliseconds });
   const now = () => time;
@@ -48,7 +48,7 @@ async function startNodeAhead(t: TestContext, milliseconds: number): Promise<{ a
   t.after(() => {
     client.close();
   });
-  const config = createTestConfig(own, [place, third], await createTestDirectory(t));
+  const config = createTestConfig(own, [location, third], await createTestDirectory(t));
   const breakers = new PeerCircuitBreakers({
     isFailure: (error) => error instanceof PeerUnreachableError,
     createOpenCircuitError: (_nodeId, cause) => cause,
@@ -80,12 +80,12 @@ const reading = (aheadMilliseconds: number) => ({ aheadMilliseconds, roundTripMi
 
 test("keeps readings while nodes are up and retries nodes that did not respond", async (t) => {
   let up = ["node-2", "node-3"];
-  const asked: string[] = [];
+  const requested: string[] = [];
   let silent = true;
   const watch = new ClockSkewMonitor({
     peers: () => up.map((nodeId) => ({ nodeId, address: unusedAddress })),
     queryClock: ({ nodeId }) => {
-      asked.push(nodeId);
+      requested.push(nodeId);
       if (nodeId === "node-3" && silent) return Promise.reject(new PeerUnreachableError("silent"));
       return Promise.resolve(reading(nodeId === "node-2" ? 250 : -40));
     },
@@ -104,22 +104,22 @@ test("keeps readings while nodes are up and retries nodes that did not respond",
   watch.wake();
   await until(() => watch.skews.has("node-4"));
   assert.ok(!watch.skews.has("node-2"));
-  assert.ok(asked.filter((nodeId) => nodeId === "node-3").length >= 3);
+  assert.ok(requested.filter((nodeId) => nodeId === "node-3").length >= 3);
 });
 
 test("does not report stale readings", async (t) => {
-  let answers = true;
+  let responses = true;
   const watch = new ClockSkewMonitor({
     peers: () => [{ nodeId: "node-2", address: unusedAddress }],
-    queryClock: () => (answers ? Promise.resolve(reading(5)) : Promise.reject(new PeerUnreachableError("silent"))),
+    queryClock: () => (responses ? Promise.resolve(reading(5)) : Promise.reject(new PeerUnreachableError("silent"))),
     intervalMilliseconds: 50,
     retryMilliseconds: 10,
   });
   t.after(() => watch.close());
   await until(() => watch.skews.size === 1);
-  answers = false;
+  responses = false;
   await until(() => watch.skews.size === 0);
-  answers = true;
+  responses = true;
   await until(() => watch.skews.size === 1);
 });
 

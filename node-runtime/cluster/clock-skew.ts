@@ -176,7 +176,7 @@ async function queryClockOnce(
 ): Promise<ClockReading> {
   try {
     const path = formationPaths.formation;
-    const response = await client.call({ url, method: "GET", path, answer: z.unknown(), signal });
+    const response = await client.call({ url, method: "GET", path, schema: z.unknown(), signal });
     if (response.nodeId !== nodeId) throw new Error(`expected ${nodeId} at ${url}, but ${response.nodeId} responded`);
     return response.clock;
   } catch (error) {

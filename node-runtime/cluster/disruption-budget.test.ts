@@ -21,13 +21,13 @@ after(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-const times = { holdMilliseconds: 60_000, restMilliseconds: 60_000 };
+const times = { holdMilliseconds: 60_000, cooldownMilliseconds: 60_000 };
 const free = () => store.txn({ then: [{ operation: "delete", key: disruptionKey }] });
 const createBudget = (nodeId: string) => new DisruptionBudget({ nodeId, now: Date.now });
 
 test("grants the budget to one node, then to the next after the cooldown", async () => {
   await free();
-  const first = await createBudget("node-1").acquire(store, { target: "etcd", ...times, restMilliseconds: 300 });
+  const first = await createBudget("node-1").acquire(store, { target: "etcd", ...times, cooldownMilliseconds: 300 });
   assert.ok(first.granted);
   const denied = await createBudget("node-2").acquire(store, { target: "leadership", ...times });
   assert.ok(!denied.granted);
@@ -82,9 +82,9 @@ test("racing nodes never hold the budget at once, and each gets a higher fencing
       const turn = () => new Promise((resolve) => setImmediate(resolve));
       await Promise.all(
         steps.map(async ({ node, turns, end, lost }, number) => {
-          const place = lost ? withLostResponses(store) : store;
+          const location = lost ? withLostResponses(store) : store;
           const result = await createBudget(`node-${node}`)
-            .acquire(place, { target: "etcd", ...times, restMilliseconds: 60_000 })
+            .acquire(location, { target: "etcd", ...times, cooldownMilliseconds: 60_000 })
             .catch(() => undefined);
           if (result?.granted !== true) return;
           assert.ok(result.hold.revision > highest, "revisions grow from holder to holder");

@@ -27,7 +27,7 @@ interface AcquireRequest {
   /** The hold expires after this time. */
   readonly holdMilliseconds: number;
   /** Cooldown after the disruption. */
-  readonly restMilliseconds: number;
+  readonly cooldownMilliseconds: number;
 }
 
 type AcquireResult =
@@ -64,7 +64,7 @@ export class DisruptionBudget {
         else: [{ operation: "get", key: disruptionKey }],
       });
       if (succeeded) {
-        const hold = new DisruptionHold({ store, lease, record, revision, rest: request.restMilliseconds });
+        const hold = new DisruptionHold({ store, lease, record, revision, rest: request.cooldownMilliseconds });
         return { granted: true, hold };
       }
       const [found] = results;
@@ -117,7 +117,7 @@ export class DisruptionHold {
    */
   async release(): Promise<void> {
     const { store, lease, record, revision, rest } = this.#options;
-    const { id: restLease } = await store.grantLease(rest);
+    const { id: cooldownLease } = await store.grantLease(rest);
     const { succeeded } = await store.txn({
       compare: [{ key: disruptionKey, target: "modRevision", operator: "=", value: revision }],
       then: [
@@ -125,12 +125,12 @@ export class DisruptionHold {
           operation: "put",
           key: disruptionKey,
           value: JSON.stringify({ state: "resting", ...record }),
-          lease: restLease,
+          lease: cooldownLease,
         },
       ],
     });
     await revokeLeaseIfExists(store, lease);
-    if (!succeeded) await revokeLeaseIfExists(store, restLease);
+    if (!succeeded) await revokeLeaseIfExists(store, cooldownLease);
   }
 }
 

@@ -99,12 +99,12 @@ export class EtcdMaintenance {
     });
   }
 
-  /** `ended`: the supervisor will restart the process. `silent`: it is running but has been unresponsive for the given time. */
-  probe(): { state: "answers" } | { state: "ended" } | { state: "silent"; milliseconds: number } {
+  /** `exited`: the supervisor will restart the process. `unresponsive`: it is running but has been unresponsive for the given time. */
+  probe(): { state: "responsive" } | { state: "exited" } | { state: "unresponsive"; milliseconds: number } {
     const { etcd } = this.#options;
-    if (etcd.state.phase !== "running" || !etcd.state.serving) return { state: "ended" };
-    if (this.#unresponsiveSince === undefined) return { state: "answers" };
-    return { state: "silent", milliseconds: performance.now() - this.#unresponsiveSince };
+    if (etcd.state.phase !== "running" || !etcd.state.serving) return { state: "exited" };
+    if (this.#unresponsiveSince === undefined) return { state: "responsive" };
+    return { state: "unresponsive", milliseconds: performance.now() - this.#unresponsiveSince };
   }
 
   /** Whether this member reports the NOSPACE alarm, which blocks all writes. */

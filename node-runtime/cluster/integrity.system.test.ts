@@ -16,14 +16,14 @@ test("identifies the member whose database file was corrupted", async (t) => {
     client.close();
   });
   await client.txn({ success: [{ request_put: { key: Buffer.from("kv/a"), value: Buffer.from(value) } }] });
-  const asked = cluster.node(third);
-  await until(async () => (await asked.integrity.check()).members.every(({ state }) => state === "equal"));
-  assert.equal(asked.integrity.last?.status, "consistent");
+  const requested = cluster.node(third);
+  await until(async () => (await requested.integrity.check()).members.every(({ state }) => state === "equal"));
+  assert.equal(requested.integrity.last?.status, "consistent");
 
   const file = join(cluster.members.member(victim).dataDirectory, "member", "snap", "db");
   await until(async () => (await readFile(file)).includes(value));
   await cluster.members.kill(victim);
-  const without = await asked.integrity.check();
+  const without = await requested.integrity.check();
   assert.equal(without.members.find(({ name }) => name === victim)?.state, "unreachable");
   assert.equal(without.status, "consistent");
 
@@ -33,23 +33,23 @@ test("identifies the member whose database file was corrupted", async (t) => {
   cluster.members.run(victim, cluster.members.all, "existing");
   await cluster.members.waitForLeader({ name: victim });
 
-  const report = await asked.integrity.check();
+  const report = await requested.integrity.check();
   assert.equal(report.status, "divergent");
   assert.deepEqual(report.differing, [victim]);
-  assert.equal(asked.integrity.last, report);
-  assert.equal(asked.stats().integrityOk, false);
-  await asked.integrity.check();
-  await until(async () => (await asked.events({ limit: 10, types: ["integrity-failure"] })).length > 0);
-  const failures = await asked.events({ limit: 10, types: ["integrity-failure"] });
+  assert.equal(requested.integrity.last, report);
+  assert.equal(requested.stats().integrityOk, false);
+  await requested.integrity.check();
+  await until(async () => (await requested.events({ limit: 10, types: ["integrity-failure"] })).length > 0);
+  const failures = await requested.events({ limit: 10, types: ["integrity-failure"] });
   assert.equal(failures.length, 1);
   const [failure] = failures;
   assert.deepEqual(failure?.event.type === "integrity-failure" && failure.event.nodes, [victim]);
 
   // etcd's leader assumes that its own data is correct, so its alarm may name any member or none.
-  const { members } = await asked.membership.members();
+  const { members } = await requested.membership.members();
   const idOf = (name: string) => members.find(({ nodeId }) => nodeId === name)?.id ?? "";
   for (const id of ["0", idOf(third)]) await client.activateAlarm(id, "CORRUPT");
-  assert.deepEqual((await asked.integrity.check()).differing, [victim]);
+  assert.deepEqual((await requested.integrity.check()).differing, [victim]);
   const { alarms } = await client.alarms();
   assert.deepEqual(
     alarms.map(({ memberID }) => memberID),

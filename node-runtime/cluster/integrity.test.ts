@@ -40,9 +40,9 @@ test("requires a majority of all voters, not of those that respond, to single ou
 });
 
 test("reports a member with a CORRUPT alarm as different, unless it agrees with the majority and another member does not", () => {
-  const accused = { ...member("a", 7), accused: true };
-  assert.deepEqual(evaluateHashes([accused, member("b", 7), member("c", 7)]).differing, ["a"]);
-  assert.deepEqual(evaluateHashes([accused, member("b", 7), member("c", 9)]).differing, ["c"]);
+  const alarmed = { ...member("a", 7), hasCorruptAlarm: true };
+  assert.deepEqual(evaluateHashes([alarmed, member("b", 7), member("c", 7)]).differing, ["a"]);
+  assert.deepEqual(evaluateHashes([alarmed, member("b", 7), member("c", 9)]).differing, ["c"]);
 });
 
 test("hashes over different history are not compared", () => {

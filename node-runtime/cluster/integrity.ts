@@ -117,18 +117,15 @@ export class IntegrityChecker {
     };
   }
 
-  async #fetchHash(
-    { member, reachable, complaints, error }: MemberReport,
-    revision: number | null,
-  ): Promise<MemberHash> {
-    const accused = hasAlarm(complaints, "CORRUPT");
+  async #fetchHash({ member, reachable, errors, error }: MemberReport, revision: number | null): Promise<MemberHash> {
+    const hasCorruptAlarm = hasAlarm(errors, "CORRUPT");
     const base = {
       name: getMemberName(member),
       memberId: member.id,
       hash: null,
       compactRevision: null,
       error,
-      accused,
+      hasCorruptAlarm,
     };
     if (!member.started) return { ...base, missing: "not-started" };
     // etcd learners do not serve HashKV.
@@ -164,7 +161,7 @@ export interface MemberHash {
   readonly missing: "unreachable" | "learner" | "not-started" | null;
   readonly error: string | null;
   /** etcd raised a CORRUPT alarm for it. This counts until the member is removed or other members are found to differ. */
-  readonly accused?: boolean;
+  readonly hasCorruptAlarm?: boolean;
 }
 
 /**
@@ -193,7 +190,7 @@ export function evaluateHashes(hashes: readonly MemberHash[], singleMember = has
   const majority = findMajority(comparable, countVoters(hashes));
   const othersDiffer = majority !== undefined && majority.length < comparable.length;
   const states = hashes.map((member): MemberIntegrity => {
-    if (member.accused === true && !(othersDiffer && majority.includes(member))) return "different";
+    if (member.hasCorruptAlarm === true && !(othersDiffer && majority.includes(member))) return "different";
     if (member.missing !== null) return member.missing;
     if (!comparable.includes(member)) return "incomparable";
     return majority?.includes(member) === true ? "equal" : "different";

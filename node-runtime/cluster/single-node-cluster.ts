@@ -165,7 +165,7 @@ function toMemberReport(member: Member, status: StoreStatus, version: string, te
     revision: status.revision,
     sizeBytes: status.sizeBytes,
     version,
-    complaints: status.lastError === null || status.healthy ? [] : [status.lastError.message],
+    errors: status.lastError === null || status.healthy ? [] : [status.lastError.message],
     roundTripMilliseconds: 0,
     error: null,
   };

@@ -11,17 +11,17 @@ async function run(program: string): Promise<{ ended: unknown[]; said: string }>
   const start = `import { guardEventLoop } from ${JSON.stringify(guard)};
     guardEventLoop({ beatMilliseconds: 50, limitMilliseconds: 1000 });`;
   const child = spawn(process.execPath, ["--input-type=module", "--eval", start + program]);
-  let said = "";
+  let output = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said += text;
+    output += text;
   });
-  return { ended: await once(child, "close"), said };
+  return { ended: await once(child, "close"), said: output };
 }
 
 test("kills a process whose event loop stalls, and logs the reason", async () => {
-  const { ended, said } = await run("setTimeout(() => { for (;;); }, 300);");
+  const { ended, said: output } = await run("setTimeout(() => { for (;;); }, 300);");
   assert.deepEqual(ended, [null, "SIGKILL"]);
-  assert.match(said, /the event loop has been blocked for 1 s/);
+  assert.match(output, /the event loop has been blocked for 1 s/);
 });
 
 test("lets a process with a responsive event loop exit normally", async () => {

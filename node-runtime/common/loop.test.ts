@@ -34,7 +34,7 @@ test("reports, counts and retries failed rounds, and resets the count on success
       return count === 3 || count === 5 ? Promise.resolve(1) : Promise.reject(new Error(`round ${count}`));
     },
     onError: (_error, row) => failureCounts.push(row),
-    backoffMilliseconds: { first: 1, most: 5 },
+    backoffMilliseconds: { initial: 1, max: 5 },
   });
   await done.promise;
   await loop.close();

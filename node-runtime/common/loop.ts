@@ -13,7 +13,7 @@ export interface LoopOptions {
   /** Called for each failed round. `consecutiveFailures` starts at 1. */
   onError: (error: unknown, consecutiveFailures: number) => void;
   /** Initial and maximum delay of the jittered backoff after failed rounds. Default 100 and 2000. */
-  backoffMilliseconds?: { first: number; most: number };
+  backoffMilliseconds?: { initial: number; max: number };
 }
 
 /** Returns an `onError` that logs one warning for each series of failures. */
@@ -50,8 +50,8 @@ export class Loop {
   }
 
   async #run(): Promise<void> {
-    const { round, onError, backoffMilliseconds: { first, most } = { first: 100, most: 2_000 } } = this.#options;
-    const initialBackoff = new ExponentialBackoff({ initialDelay: first, maxDelay: most });
+    const { round, onError, backoffMilliseconds: { initial, max } = { initial: 100, max: 2_000 } } = this.#options;
+    const initialBackoff = new ExponentialBackoff({ initialDelay: initial, maxDelay: max });
     let backoff: ReturnType<typeof initialBackoff.next> | undefined;
     let consecutiveFailures = 0;
     while (!this.#stopped()) {

@@ -6,14 +6,14 @@ import { Mutex } from "./mutex.ts";
 test("waits for the previous work, even if it fails", async () => {
   const mutex = new Mutex();
   const held = Promise.withResolvers<undefined>();
-  let begun = false;
+  let started = false;
   const first = mutex.runExclusive(() => held.promise);
   const second = mutex.runExclusive(() => {
-    begun = true;
+    started = true;
     return Promise.resolve("done");
   });
   await nextRound();
-  assert.equal(begun, false);
+  assert.equal(started, false);
   held.reject(new Error("failed"));
   await assert.rejects(first, /failed/);
   assert.equal(await second, "done");

@@ -3,16 +3,16 @@ import { test } from "node:test";
 import { freeRetries, Retrier, RetryBudget, type RetryCall, type RetryOutcome } from "./retrier.ts";
 
 function createRetrier(retries = 3) {
-  const told: string[] = [];
+  const reported: string[] = [];
   let now = 0;
   const retrier = new Retrier({
     limits: () => ({ retries, delay: 1 }),
-    onRetry: (operation: string, outcome: RetryOutcome) => told.push(`${operation} ${outcome}`),
+    onRetry: (operation: string, outcome: RetryOutcome) => reported.push(`${operation} ${outcome}`),
     now: () => now,
   });
   return {
     retrier,
-    told,
+    told: reported,
     pass: (milliseconds: number) => {
       now += milliseconds;
     },
@@ -28,15 +28,15 @@ const failing = (times: number) => {
 };
 
 test("retries transient errors until the call succeeds, and reports each retry", async () => {
-  const { retrier, told } = createRetrier();
+  const { retrier, told: reported } = createRetrier();
   assert.equal(await retrier.run(call, failing(2)), 3);
-  assert.deepEqual(told, ["ask failed", "ask succeeded"]);
+  assert.deepEqual(reported, ["ask failed", "ask succeeded"]);
 });
 
 test("gives up with the last error after retry_attempts", async () => {
-  const { retrier, told } = createRetrier();
+  const { retrier, told: reported } = createRetrier();
   await assert.rejects(retrier.run(call, failing(9)), /failure 4/);
-  assert.deepEqual(told, ["ask failed", "ask failed", "ask failed"]);
+  assert.deepEqual(reported, ["ask failed", "ask failed", "ask failed"]);
 });
 
 test("does not retry permanent errors, or any error if fault tolerance is disabled", async () => {
@@ -46,11 +46,11 @@ test("does not retry permanent errors, or any error if fault tolerance is disabl
 });
 
 test("limits retries to 20 % of the calls plus ten per 10 s, with a separate budget for each kind", async () => {
-  const { retrier, told, pass } = createRetrier(1);
+  const { retrier, told: reported, pass } = createRetrier(1);
   for (let count = 0; count < 50; count += 1) await assert.rejects(retrier.run(call, failing(9)));
-  const retried = () => told.filter((line) => line === "ask failed").length;
+  const retried = () => reported.filter((line) => line === "ask failed").length;
   assert.ok(retried() <= freeRetries + 50 * 0.2 && retried() > freeRetries, `${retried()} retries`);
-  assert.equal(told.length, 50);
+  assert.equal(reported.length, 50);
   assert.deepEqual(retrier.counts.foreground, { calls: 50, retries: retried() });
   const before = retried();
   await assert.rejects(retrier.run({ ...call, kind: "background" }, failing(9)));

@@ -64,8 +64,8 @@ async function startWatcher(t: TestContext) {
     settleMilliseconds: 10,
   });
   t.after(() => watch.close());
-  const said = (message: string) => records.filter(({ msg }) => msg === message).length;
-  return { cold, hot, live, token, said, reloads: () => reloads };
+  const output = (message: string) => records.filter(({ msg }) => msg === message).length;
+  return { cold, hot, live, token, said: output, reloads: () => reloads };
 }
 
 test("reloads after a volume swap, but not if the content is unchanged", async (t) => {
@@ -80,7 +80,7 @@ test("reloads after a volume swap, but not if the content is unchanged", async (
 });
 
 test("rejects an inapplicable change once and applies the next valid one", async (t) => {
-  const { hot, live, said, reloads } = await startWatcher(t);
+  const { hot, live, said: output, reloads } = await startWatcher(t);
   await hot.swap({ "node-1.yaml": "api: { port: 8099 }\n" });
   await until(() => live.lastReload?.ok === false);
   assert.match(live.lastReload?.error ?? "", /needs a restart: api\.port/);
@@ -88,7 +88,7 @@ test("rejects an inapplicable change once and applies the next valid one", async
   await hot.swap({ "node-1.yaml": "monitoring: { log_level: }}\n" });
   await until(() => live.lastReload?.error?.includes("not valid") === true);
   assert.equal(live.generation, 1);
-  assert.equal(said("config reload rejected"), reloads());
+  assert.equal(output("config reload rejected"), reloads());
   await hot.swap({ "node-1.yaml": "{}" });
   await until(() => live.lastReload?.ok === true);
   assert.equal(live.generation, 1);

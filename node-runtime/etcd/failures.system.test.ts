@@ -7,12 +7,12 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import pino from "pino";
+import { fillDisk } from "../../test/support/disk.ts";
+import { freePorts } from "../../test/support/ports.ts";
 import { recordingLog } from "../node/testing/in-process-node.ts";
 import { EtcdClient } from "../store/etcd/client.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
 import type { EtcdPlan } from "./plan.ts";
-import { fillDisk } from "../../test/support/disk.ts";
-import { freePorts } from "../../test/support/ports.ts";
 import {
   addCleanup,
   occupyPort,
@@ -24,7 +24,7 @@ import {
 } from "./testing/managed-etcd.ts";
 
 const run = promisify(execFile);
-const quick = { backoff: { first: 20, most: 200 } };
+const quick = { backoff: { initial: 20, max: 200 } };
 
 /** @returns the number of acknowledged writes, of 512 KiB each */
 async function writeUntilRejected(client: EtcdClient): Promise<number> {

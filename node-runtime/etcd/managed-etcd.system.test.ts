@@ -21,7 +21,7 @@ import { addCleanup, startTestEtcd, TestCa, testDirectory, testPlan, waitForStat
 import type { EtcdPlan, InitialMember } from "./plan.ts";
 import type { ManagedEtcd } from "./supervisor.ts";
 
-const quick = { backoff: { first: 20, most: 200 } };
+const quick = { backoff: { initial: 20, max: 200 } };
 
 async function createClient(plan: EtcdPlan): Promise<EtcdClient> {
   const tls = await readEtcdTls(plan);
@@ -111,7 +111,7 @@ test("restarts immediately on request, kills a hung etcd, and reports the reason
 
 test("stops during the restart backoff, and kills an etcd that does not exit", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
-  const slow = { backoff: { first: 600_000, most: 600_000 }, stopLimitMilliseconds: 100 };
+  const slow = { backoff: { initial: 600_000, max: 600_000 }, stopLimitMilliseconds: 100 };
   const { etcd } = await startTestEtcd(t, plan, slow);
   const waiting = waitForState(etcd, ({ phase }) => phase === "backing-off");
   process.kill(runningPid(etcd), "SIGKILL");

@@ -31,7 +31,7 @@ export interface ManagedEtcdOptions {
 }
 
 const defaultStopLimit = 15_000;
-const defaultBackoff: BackoffLimits = { first: 100, most: 10_000 };
+const defaultBackoff: BackoffLimits = { initial: 100, max: 10_000 };
 
 /**
  * Starts etcd on the plan's data directory and keeps it running until `stop`. Resolves once the member participates in Raft.

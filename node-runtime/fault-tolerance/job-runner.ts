@@ -57,7 +57,7 @@ export class JobRunner {
         return this.#interval;
       },
       onError: logFirstFailure(this.#log, `${this.#job.name} failed and will be retried`),
-      backoffMilliseconds: { first: 1_000, most: 30_000 },
+      backoffMilliseconds: { initial: 1_000, max: 30_000 },
     });
   }
 }

@@ -81,7 +81,7 @@ export interface DetectionView {
 
 interface Engine {
   readonly cluster?: EtcdCluster;
-  readonly care?: EtcdMaintenance | undefined;
+  readonly maintenance?: EtcdMaintenance | undefined;
   readonly pid: () => number | undefined;
 }
 

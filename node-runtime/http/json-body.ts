@@ -1,7 +1,7 @@
 /** Parses request bodies as JSON and explains why a body is invalid. */
 import { isUtf8 } from "node:buffer";
 import type { FastifyBodyParser, FastifyInstance } from "fastify";
-import { describeJsonFault } from "@quorumkit/schema";
+import { describeJsonSyntaxError } from "@quorumkit/schema";
 import { findExcess, type JsonShape } from "../common/json-shape.ts";
 import { type JsonText, splitJson } from "../common/json-text.ts";
 import { ApiProblem } from "./problem.ts";
@@ -23,7 +23,7 @@ export function decodeJsonText(body: Buffer): JsonText {
   try {
     JSON.parse(text);
   } catch {
-    throw invalid(`is not JSON: ${describeJsonFault(body.toString("utf8").replace(/^\ufeff/, ""))}`);
+    throw invalid(`is not JSON: ${describeJsonSyntaxError(body.toString("utf8").replace(/^\ufeff/, ""))}`);
   }
   return text as JsonText;
 }

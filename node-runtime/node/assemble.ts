@@ -126,7 +126,7 @@ function createAppDeps(node: Omit<NodeComponents, "deps">): AppDeps {
     slowRequests: createSlowRequestLog(config),
     formation: {
       formation: node.formation,
-      gate: new PeerAuthenticator(node.signer, now),
+      authenticator: new PeerAuthenticator(node.signer, now),
       version,
       now,
       config: () => config.current,

@@ -22,7 +22,7 @@ export function cleanupPhase({ config, log }: Pick<AppDeps, "config" | "log">): 
         onError: (error, consecutiveFailures) => {
           if (consecutiveFailures === 1) log.warn({ err: error }, "cannot delete expired temporary files");
         },
-        backoffMilliseconds: { first: 60_000, most: 3_600_000 },
+        backoffMilliseconds: { initial: 60_000, max: 3_600_000 },
       });
       unsubscribe = config.subscribe(() => loop?.wake());
     },

@@ -97,11 +97,11 @@ test("on a full data disk, serves reads, rejects writes, and accepts them again 
   const child = await node.start();
   assert.equal((await node.request("/api/v1/kv/kept", "before")).status, 200);
   const freeSpace = await fillDisk(node.data);
-  const refusal = await until("a write is refused", 10_000, async () => {
-    const answer = await node.request("/api/v1/kv/filling", "x".repeat(100_000));
-    return answer.status === 200 ? undefined : answer;
+  const rejection = await until("a write is refused", 10_000, async () => {
+    const response = await node.request("/api/v1/kv/filling", "x".repeat(100_000));
+    return response.status === 200 ? undefined : response;
   });
-  assert.deepEqual([refusal.status, refusal.body["code"]], [503, "store-unavailable"]);
+  assert.deepEqual([rejection.status, rejection.body["code"]], [503, "store-unavailable"]);
   // Log more than fits into the last blocks.
   for (let count = 0; count < 400; count += 1) {
     await node.sendUnauthorized();

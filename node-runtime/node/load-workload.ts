@@ -66,7 +66,7 @@ function createContext(
     localStore: {
       range: (range) => values.range(range),
       watch: (watch) => values.watch(watch),
-      revisionShift: () => fenced?.region.standing.shift() ?? 0,
+      revisionShift: () => fenced?.region.roleTracker.shift() ?? 0,
     },
     rawStore: restrictWrites(store, [...prefixes, importKey]),
     cluster: {
@@ -81,7 +81,7 @@ function createContext(
     startup: { signal: core.stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),
     outOfStep: () =>
-      clockOffset() !== 0 || (fenced !== undefined && fenced.region.standing.primaryRevision() === undefined),
+      clockOffset() !== 0 || (fenced !== undefined && fenced.region.roleTracker.primaryRevision() === undefined),
     onConfig: (listener) => config.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,

@@ -81,16 +81,16 @@ test("a stopping node finishes in-flight requests and accepts no new ones", asyn
     { drainNoticeMilliseconds: 200, pause: () => noticed.promise },
   );
   // This request's body is still being sent when the shutdown begins.
-  const answered = Promise.withResolvers<number>();
+  const responded = Promise.withResolvers<number>();
   const slow = request(
     new URL("/api/v1/kv/slow", node.url),
     { method: "PUT", headers: { "content-type": "application/json", "content-length": "2" } },
     (response) => {
       response.resume();
-      answered.resolve(response.statusCode ?? 0);
+      responded.resolve(response.statusCode ?? 0);
     },
   );
-  slow.on("error", answered.reject);
+  slow.on("error", responded.reject);
   slow.write("1");
   // Once a later request has a response, the node has also received this one's headers.
   await call(node.url, "/api/v1/ready");
@@ -101,7 +101,7 @@ test("a stopping node finishes in-flight requests and accepts no new ones", asyn
   assert.equal((await call(node.url, "/api/v1/health")).status, 200);
   noticed.resolve(undefined);
   slow.end("2");
-  assert.equal(await answered.promise, 200);
+  assert.equal(await responded.promise, 200);
   await stopped;
   await assert.rejects(call(node.url, "/api/v1/ready"));
   const again = await startTestNode(t, {}, { dataDirectory: node.dataDirectory });

@@ -39,21 +39,21 @@ function get(
 }
 
 test("serves HTTPS and redirects plain HTTP to it", async (t) => {
-  const { certFile, keyFile, authority } = await certificate(t);
+  const { certFile, keyFile, authority: ca } = await certificate(t);
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
   const node = await startTestNode(t, { api: { tls } });
   assert.ok(node.url.startsWith("https://127.0.0.1:"));
-  assert.equal((await get(`${node.url}/api/v1/ready`, { ca: authority })).status, 200);
+  assert.equal((await get(`${node.url}/api/v1/ready`, { ca })).status, 200);
   const plain = await get(`http://127.0.0.1:${node.apiPort ?? 0}/api/v1/kv?limit=1`, { method: "PUT" });
   assert.deepEqual(plain, { status: 308, location: `https://127.0.0.1:${node.tlsPort ?? 0}/api/v1/kv?limit=1` });
 });
 
 test("serves both protocols if configured, and nothing on a disabled plain port", async (t) => {
-  const { certFile, keyFile, authority } = await certificate(t);
+  const { certFile, keyFile, authority: ca } = await certificate(t);
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
   const both = await startTestNode(t, { api: { tls, plain_http: "serve" } });
   assert.equal((await get(`http://127.0.0.1:${both.apiPort ?? 0}/api/v1/ready`)).status, 200);
-  assert.equal((await get(`${both.url}/api/v1/ready`, { ca: authority })).status, 200);
+  assert.equal((await get(`${both.url}/api/v1/ready`, { ca })).status, 200);
   const off = await startTestNode(t, { api: { tls, plain_http: "off" } });
   assert.equal(off.apiPort, undefined);
 });

@@ -3,9 +3,9 @@ import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { BackupError } from "../backup/errors.ts";
 import { singleChunk } from "../backup/repository/content.ts";
+import { backupStoreOwner } from "../backup/repository/location.ts";
 import { TimeoutObjectStore } from "./timeout-store.ts";
 import type { ObjectStore } from "./object-store.ts";
-import { backupStoreOwner } from "../backup/repository/location.ts";
 
 const minute = 60_000;
 
@@ -16,7 +16,7 @@ function hangingStore(description: string): { place: ObjectStore; wake: () => vo
   const awake = new Promise<void>((resolve) => {
     wake = resolve;
   });
-  const place: ObjectStore = {
+  const location: ObjectStore = {
     owner: backupStoreOwner,
     description,
     concurrency: 1,
@@ -35,7 +35,7 @@ function hangingStore(description: string): { place: ObjectStore; wake: () => vo
     abortUploads: () => awake,
     close: () => Promise.resolve(),
   };
-  return { place, wake, taken: () => taken };
+  return { place: location, wake, taken: () => taken };
 }
 
 /** Advances the mock clock and lets all resulting callbacks run. */
@@ -47,8 +47,8 @@ async function advanceTime(t: TestContext, milliseconds: number): Promise<void> 
 
 test("a hanging write fails, releases its content, and never appears complete afterwards", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { place, wake, taken } = hangingStore("/mnt/hangs");
-  const store = new TimeoutObjectStore(place, minute);
+  const { place: location, wake, taken } = hangingStore("/mnt/hangs");
+  const store = new TimeoutObjectStore(location, minute);
   let released = false;
   async function* content(): AsyncGenerator<Uint8Array> {
     try {
@@ -77,7 +77,7 @@ test("a hanging write fails, releases its content, and never appears complete af
 
 test("a slow operation does not fail while it progresses or while its content is being produced", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { place, wake, taken } = hangingStore("/mnt/slow");
+  const { place: location, wake, taken } = hangingStore("/mnt/slow");
   wake();
   async function* content(): AsyncGenerator<Uint8Array> {
     for (const text of ["one", "two", "three"]) {
@@ -85,7 +85,7 @@ test("a slow operation does not fail while it progresses or while its content is
       yield Buffer.from(text);
     }
   }
-  await new TimeoutObjectStore(place, minute).put("full/x.data", content());
+  await new TimeoutObjectStore(location, minute).put("full/x.data", content());
   assert.equal(taken(), "onetwothree.");
 });
 
@@ -95,8 +95,8 @@ test("a read that hangs fails", async (t) => {
     yield* singleChunk(Buffer.from("one"));
     await new Promise(() => undefined);
   }
-  const { place } = hangingStore("/mnt/stuck");
-  const content = await new TimeoutObjectStore({ ...place, get: () => Promise.resolve(stuck()) }, minute).get(
+  const { place: location } = hangingStore("/mnt/stuck");
+  const content = await new TimeoutObjectStore({ ...location, get: () => Promise.resolve(stuck()) }, minute).get(
     "full/x.data",
   );
   const blocks = content?.[Symbol.asyncIterator]();
@@ -108,10 +108,10 @@ test("a read that hangs fails", async (t) => {
 
 test("a retry fails fast if the store is still unavailable", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { place, wake } = hangingStore("/mnt/away");
+  const { place: location, wake } = hangingStore("/mnt/away");
   let failure: BackupError | undefined = new BackupError("backup-storage-unavailable", "it timed out");
   const list = (): Promise<never[]> => (failure === undefined ? Promise.resolve([]) : Promise.reject(failure));
-  const store = new TimeoutObjectStore({ ...place, list }, minute);
+  const store = new TimeoutObjectStore({ ...location, list }, minute);
   await assert.rejects(store.list("full"), { message: "it timed out" });
   const refused = assert.rejects(store.list("full"), { message: /has transferred no data for 10 s/ });
   await advanceTime(t, minute / 6);

@@ -114,8 +114,8 @@ const stableRunMilliseconds = 30_000;
 
 /** Initial and maximum delay, in milliseconds. */
 export interface BackoffLimits {
-  first: number;
-  most: number;
+  initial: number;
+  max: number;
 }
 
 /** Exponential backoff with jitter between restarts of a failing program. */
@@ -124,8 +124,8 @@ export class RestartBackoff {
   #latest: IBackoff<unknown> | undefined;
   #failures = 0;
 
-  constructor({ first, most }: BackoffLimits) {
-    this.#backoff = new ExponentialBackoff({ initialDelay: first, maxDelay: most });
+  constructor({ initial, max }: BackoffLimits) {
+    this.#backoff = new ExponentialBackoff({ initialDelay: initial, maxDelay: max });
   }
 
   /** @returns the delay in milliseconds and the number of consecutive failures, including this one */

@@ -65,7 +65,12 @@ export class EngineSupervisor extends ProcessSupervisor {
   #current!: { binary: string; runId: string; host: string; port: number; startTimeout: string };
 
   constructor(options: EngineOptions) {
-    const { engine, log, backoff = { first: 500, most: 30_000 }, stopMilliseconds = defaultStopMilliseconds } = options;
+    const {
+      engine,
+      log,
+      backoff = { initial: 500, max: 30_000 },
+      stopMilliseconds = defaultStopMilliseconds,
+    } = options;
     const name = `the ${engineTitle(engine)}`;
     super({ name, log, backoff, stopLimitMilliseconds: stopMilliseconds, restartLimitMilliseconds: stopMilliseconds });
     this.#options = options;

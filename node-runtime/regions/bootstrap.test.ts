@@ -45,16 +45,16 @@ async function setUp(t: TestContext, name = "west") {
         probe: () => Promise.resolve([0, 1, 2].map((index) => ({ url: `w${index}`, up: index < world.witnessesUp }))),
       },
     } as unknown as RegionDeps);
-    const { standing, bootstrap } = region;
+    const { roleTracker, bootstrap } = region;
     return {
       bootstrap,
-      standing,
-      put: () => fencedStore(store, standing).txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] }),
-      isWritable: () => standing.primaryRevision() !== undefined,
+      roleTracker,
+      put: () => fencedStore(store, roleTracker).txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] }),
+      isWritable: () => roleTracker.primaryRevision() !== undefined,
       round: async () => {
-        const view = await standing.poll().catch(() => undefined);
-        if (standing.record === null) await bootstrap.step(view).catch(() => undefined);
-        await standing.renewSolo();
+        const view = await roleTracker.poll().catch(() => undefined);
+        if (roleTracker.record === null) await bootstrap.step(view).catch(() => undefined);
+        await roleTracker.renewSolo();
       },
     };
   };
@@ -75,9 +75,9 @@ test("the first region serves alone, and every node stays writable while it hand
   await follower.round();
   assert.equal((await follower.put()).succeeded, true);
   await run(1);
-  const held = follower.standing.primaryRevision();
+  const held = follower.roleTracker.primaryRevision();
   const assertWritable = () => {
-    assert.deepEqual([follower.standing.primaryRevision(), leader.standing.primaryRevision()], [held, held]);
+    assert.deepEqual([follower.roleTracker.primaryRevision(), leader.roleTracker.primaryRevision()], [held, held]);
     return undefined;
   };
   world.witnessesUp = 2;
@@ -90,7 +90,7 @@ test("the first region serves alone, and every node stays writable while it hand
   world.evidence = found;
   await run(30, assertWritable);
   assert.equal(world.record.value?.region, "west");
-  assert.equal(leader.standing.soloPrimary, undefined);
+  assert.equal(leader.roleTracker.soloPrimary, undefined);
 });
 
 test("a node that never sees the first record stops writing before a standby could be promoted", async (t) => {
@@ -99,7 +99,7 @@ test("a node that never sees the first record stops writing before a standby cou
   Object.assign(world, { witnessesUp: 3, evidence: found });
   while (world.record.value === null) {
     world.now += 1_000;
-    await follower.standing.renewSolo();
+    await follower.roleTracker.renewSolo();
     await leader.round();
   }
   world.witnessesUp = 0;

@@ -62,9 +62,9 @@ async function boundsOfAbandonedEpoch(
   primaryForks: readonly Position[],
 ): Promise<Bounds> {
   for (const own of state.forks.toReversed()) {
-    const theirs = primaryForks.find((each) => sameSource(each, own));
-    if (theirs === undefined) continue;
-    const { replicatedUpTo } = await boundsAt(store, state, own.revision < theirs.revision ? own : theirs);
+    const remote = primaryForks.find((each) => sameSource(each, own));
+    if (remote === undefined) continue;
+    const { replicatedUpTo } = await boundsAt(store, state, own.revision < remote.revision ? own : remote);
     // A standby's later history also contains the rollbacks by which it joined this epoch.
     const wasPrimary = position.life === state.life;
     return { replicatedUpTo, unreplicatedAfter: wasPrimary ? state.base : Number.POSITIVE_INFINITY };

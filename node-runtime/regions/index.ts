@@ -62,7 +62,7 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
   let marker: Loop | undefined;
   return {
     region,
-    store: fencedStore(store, region.standing),
+    store: fencedStore(store, region.roleTracker),
     overview: () => getOverview(region),
     downloads: (signal) =>
       settings()
@@ -70,7 +70,7 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
         .map(
           ({ name }) =>
             (path) =>
-              region.parts.others.download(name, path, signal),
+              region.deps.others.download(name, path, signal),
         ),
     start: async () => {
       marker = writeMarker(region);
@@ -87,20 +87,20 @@ export async function createRegions(deps: RegionsDeps): Promise<Regions> {
 }
 
 /** Repeats, in case the bucket has changed or the marker was deleted. */
-function writeMarker({ parts: { markers, log } }: Region): Loop {
+function writeMarker({ deps: { markers, log } }: Region): Loop {
   return new Loop({
     round: () => markers.write().then(() => markerMilliseconds),
     onError: (error, consecutiveFailures) => {
       if (consecutiveFailures === 1)
         log.warn({ reason: (error as Error).message }, "cannot write this region's marker to its backup bucket");
     },
-    backoffMilliseconds: { first: 1_000, most: 60_000 },
+    backoffMilliseconds: { initial: 1_000, max: 60_000 },
   });
 }
 
 /** A drill stops writes, so a missed drill is skipped rather than run at an unscheduled time. */
 function drillOnSchedule(region: Region, started: Date): Loop {
-  const { witnesses, settings, isLeader, clock, log } = region.parts;
+  const { witnesses, settings, isLeader, clock, log } = region.deps;
   let lastCheck = started;
   return new Loop({
     round: async () => {
@@ -113,7 +113,7 @@ function drillOnSchedule(region: Region, started: Date): Loop {
         schedule !== undefined &&
         isDue(schedule, last, now) &&
         isLeader() &&
-        region.standing.primaryRevision() !== undefined
+        region.roleTracker.primaryRevision() !== undefined
       ) {
         runFailoverDrill(region, (step) => {
           log.info({ step }, "failover drill");
@@ -125,12 +125,12 @@ function drillOnSchedule(region: Region, started: Date): Loop {
     },
     // The lease loop already reports unreachable witnesses.
     onError: () => undefined,
-    backoffMilliseconds: { first: 1_000, most: drillPollMilliseconds },
+    backoffMilliseconds: { initial: 1_000, max: drillPollMilliseconds },
   });
 }
 
 async function getOverview(region: Region): Promise<Overview> {
-  const { settings, others, clock, witnesses } = region.parts;
+  const { settings, others, clock, witnesses } = region.deps;
   const { region: own, regions, primary, automated, rto, rpo } = settings();
   const queryRegion = async ({ name, url }: (typeof regions)[number]): Promise<Overview["regions"][number]> => {
     const empty = { name, url, status: null, error: null, round_trip_ms: null, clock_lead_ms: null };
@@ -165,8 +165,8 @@ async function getOverview(region: Region): Promise<Overview> {
 }
 
 function registerGauges(metrics: Metrics, region: Region): void {
-  const { standing } = region;
-  const { settings, clock } = region.parts;
+  const { roleTracker } = region;
+  const { settings, clock } = region.deps;
   type Value = number | boolean | null | undefined;
   const gauge = (definition: Unlabelled<"gauge">, getValue: () => Value | Promise<Value>): void => {
     metrics.gauge(definition, async (series) => {
@@ -175,11 +175,11 @@ function registerGauges(metrics: Metrics, region: Region): void {
       else series.set(Number(value));
     });
   };
-  gauge(nodeMetrics.regionPrimary, () => standing.primaryRevision() !== undefined);
-  gauge(nodeMetrics.regionEpoch, () => standing.record?.epoch ?? 0);
-  gauge(nodeMetrics.regionWitnessed, () => standing.failure === undefined);
-  gauge(nodeMetrics.regionPrimaryAlone, () => standing.soloPrimary !== undefined);
-  gauge(nodeMetrics.regionPrimaryAlive, () => standing.primaryAlive);
+  gauge(nodeMetrics.regionPrimary, () => roleTracker.primaryRevision() !== undefined);
+  gauge(nodeMetrics.regionEpoch, () => roleTracker.record?.epoch ?? 0);
+  gauge(nodeMetrics.regionWitnessed, () => roleTracker.failure === undefined);
+  gauge(nodeMetrics.regionPrimaryAlone, () => roleTracker.soloPrimary !== undefined);
+  gauge(nodeMetrics.regionPrimaryAlive, () => roleTracker.primaryAlive);
   const status = oncePerScrape(() => region.status().catch(() => undefined));
   gauge(nodeMetrics.regionLag, async () => (await status())?.lag_seconds ?? Number.POSITIVE_INFINITY);
   gauge(nodeMetrics.regionSetAside, async () => (await status())?.set_aside);
@@ -203,7 +203,7 @@ function registerGauges(metrics: Metrics, region: Region): void {
  * It probes in the background, so that an unreachable region does not delay a scrape.
  */
 function startProbes(metrics: Metrics, region: Region): Loop {
-  const { witnesses, others, log } = region.parts;
+  const { witnesses, others, log } = region.deps;
   const witnessUp = metrics.gauge(nodeMetrics.regionWitnessUp);
   const primaries = metrics.gauge(nodeMetrics.regionPrimaries);
   return new Loop({
@@ -213,7 +213,7 @@ function startProbes(metrics: Metrics, region: Region): Loop {
       witnessUp.reset();
       for (const { url, up } of reachable) witnessUp.set({ witness: url }, Number(up));
       // A deposed primary keeps its role until it reaches the witnesses, but it rejects writes and is harmless.
-      const own = region.standing.primaryRevision() === undefined ? 0 : 1;
+      const own = region.roleTracker.primaryRevision() === undefined ? 0 : 1;
       primaries.set(own + statuses.filter(({ writable }) => writable).length);
       return probeMilliseconds;
     },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { takeOverMilliseconds } from "@quorumkit/schema";
+import { failoverDelayMilliseconds } from "@quorumkit/schema";
 import { Lease } from "./lease.ts";
 
 const at = (steady: number, wall = steady) => ({ steady, wall });
@@ -46,7 +46,7 @@ test("no node holds the lease once a standby has waited for it to expire, regard
         now += before + after;
         if (renews && node !== standby) node.recordWrite((revision += 1), sentAt, at(now));
         else node.recordRead(revision, sentAt, at(now), 20_000);
-        if (node !== standby || standby.unchangedFor < takeOverMilliseconds(15_000)) continue;
+        if (node !== standby || standby.unchangedFor < failoverDelayMilliseconds(15_000)) continue;
         assert.ok(holders.every((holder) => !holder.isValid(at(now), 15_000)));
       }
     }),

@@ -1,6 +1,6 @@
 /** Operator procedures: switchover, failover and drill. If interrupted at any point, each converges to exactly one primary. */
 import { setTimeout as delay } from "node:timers/promises";
-import { formatDuration, takeOverMilliseconds } from "@quorumkit/schema";
+import { formatDuration, failoverDelayMilliseconds } from "@quorumkit/schema";
 import { digestReplicatedKeys } from "./replicated-keys.ts";
 import { comparePositions, type Drill, type Outcome, type RegionStatus, sameSource } from "./schemas.ts";
 import type { Region } from "./region.ts";
@@ -16,7 +16,7 @@ const stepMilliseconds = 30_000;
 
 /** Promotes a standby without losing writes. Runs on the primary. */
 export async function switchOver(region: Region, target: string, report: ProgressReporter): Promise<Outcome> {
-  const { others, settings, store, clock } = region.parts;
+  const { others, settings, store, clock } = region.deps;
   const primary = await requirePrimary(region);
   if (target === settings().region) throw new Error(`${target} is already the primary`);
   requirePromotable(region, primary, await others.status(target));
@@ -24,16 +24,16 @@ export async function switchOver(region: Region, target: string, report: Progres
   await withWritesStopped(region, primary, report, async (state) => {
     const status = await waitForCatchUp(region, state, target, report);
     if (settings().validate) {
-      const [own, theirs] = await Promise.all([digestReplicatedKeys(store), others.digest(target)]);
-      if (own.digest !== theirs.digest) {
-        throw new Error(`the data of ${target} (${theirs.keys} keys) differs from the primary's (${own.keys} keys)`);
+      const [own, remote] = await Promise.all([digestReplicatedKeys(store), others.digest(target)]);
+      if (own.digest !== remote.digest) {
+        throw new Error(`the data of ${target} (${remote.keys} keys) differs from the primary's (${own.keys} keys)`);
       }
       report(`both regions have the same ${own.keys} keys`);
     }
     await pollUntil(region, `the witnesses to record ${target} as the primary`, stepMilliseconds, async () => {
-      const view = await region.standing.poll();
+      const view = await region.roleTracker.poll();
       if (!isOwnRecord(state, view.record)) return true;
-      return (await region.standing.replace(view, nextRecord(view.record, status, settings()))) || undefined;
+      return (await region.roleTracker.replace(view, nextRecord(view.record, status, settings()))) || undefined;
     });
   });
   await waitUntilWritable(region, target, stepMilliseconds);
@@ -42,14 +42,14 @@ export async function switchOver(region: Region, target: string, report: Progres
 
 /** Replaces a failed primary once its lease has expired. Runs on a standby. */
 export async function failOver(region: Region, force: boolean, report: ProgressReporter): Promise<Outcome> {
-  const { others, settings, clock } = region.parts;
-  const { standing } = region;
+  const { others, settings, clock } = region.deps;
+  const { roleTracker } = region;
   const name = settings().region;
   const begin = clock().steady;
-  const pollWitnesses = () => pollUntil(region, "the witnesses to respond", stepMilliseconds, () => standing.poll());
+  const pollWitnesses = () => pollUntil(region, "the witnesses to respond", stepMilliseconds, () => roleTracker.poll());
   const isNamed = ({ state, record }: LeaseView) => isOwnRecord(state, record) || isPromotionPending(state, record);
-  if (standing.soloPrimary !== undefined)
-    throw new Error(`${standing.soloPrimary} is the primary and is still up, and there is no regional failover yet`);
+  if (roleTracker.soloPrimary !== undefined)
+    throw new Error(`${roleTracker.soloPrimary} is the primary and is still up, and there is no regional failover yet`);
   let view = await pollWitnesses();
   const { recordRevision } = view;
   if (isNamed(view)) throw new Error(`${name} is already the primary`);
@@ -76,22 +76,18 @@ export async function failOver(region: Region, force: boolean, report: ProgressR
     if (blocker !== undefined && !force) throw new Error(`${blocker}. Fix: choose another region, or pass --force`);
     const known = statuses.map(({ position }) => position);
     const next = nextRecord(record, { ...state, region: name }, { ...settings(), known });
-    if (!(await standing.replace(view, next)))
+    if (!(await roleTracker.replace(view, next)))
       throw new Error("another region was promoted first; see quorumkit regions status");
   }
   await pollUntil(region, `${name} to accept writes`, stepMilliseconds, () =>
-    Promise.resolve(standing.primaryRevision()),
+    Promise.resolve(roleTracker.primaryRevision()),
   );
   return { primary: name, seconds: secondsSince(region, begin), lost_seconds: loss && loss / 1000 };
 }
 
 /** A primary in solo mode has no lease that could expire, so not even --force replaces it. */
-function requireNoSoloPrimary(
-  { parts }: Region,
-  { position }: VersionedState,
-  statuses: readonly RegionStatus[],
-): void {
-  const { region, primary } = parts.settings();
+function requireNoSoloPrimary({ deps }: Region, { position }: VersionedState, statuses: readonly RegionStatus[]): void {
+  const { region, primary } = deps.settings();
   const alone = statuses.find((status) => status.alone);
   if (alone !== undefined) throw new Error(`${alone.region} is the primary and is still up`);
   // Only the first epoch has no shift.
@@ -104,7 +100,7 @@ function requireNoSoloPrimary(
 /** Makes the first region serve without the witnesses, if it cannot verify that it is the first. */
 export async function bootstrapAlone(region: Region, force: boolean): Promise<Outcome> {
   await region.bootstrap.startSolo(force);
-  return { primary: region.parts.settings().region, seconds: 0, lost_seconds: 0 };
+  return { primary: region.deps.settings().region, seconds: 0, lost_seconds: 0 };
 }
 
 /**
@@ -112,7 +108,7 @@ export async function bootstrapAlone(region: Region, force: boolean): Promise<Ou
  * switches back. The standby receives the last writes first, so nothing is lost; its lag before that is the RPO.
  */
 export async function runFailoverDrill(region: Region, report: ProgressReporter): Promise<Outcome> {
-  const { witnesses, clock } = region.parts;
+  const { witnesses, clock } = region.deps;
   const primary = await requirePrimary(region);
   const at = new Date(clock().wall).toISOString();
   const result: Drill = { at, ok: null, taken_by: null, rto_seconds: null, rpo_seconds: null, error: null };
@@ -138,7 +134,7 @@ export async function runFailoverDrill(region: Region, report: ProgressReporter)
 }
 
 async function relinquishPrimary(region: Region, primary: VersionedState, report: ProgressReporter): Promise<Outcome> {
-  const { others, settings, store, clock } = region.parts;
+  const { others, settings, store, clock } = region.deps;
   const before = await others.statuses();
   const [best] = before.toSorted((a, b) => (a.lag_seconds ?? Infinity) - (b.lag_seconds ?? Infinity));
   if (best === undefined) throw new Error("no standby responds");
@@ -153,9 +149,9 @@ async function relinquishPrimary(region: Region, primary: VersionedState, report
       await delay(2 * settings().round + settings().timeout);
       await others.run(best.region, "fail-over", {});
     }
-    const limit = takeOverMilliseconds(region.standing.record?.lease_ms ?? 0) + stepMilliseconds;
+    const limit = failoverDelayMilliseconds(region.roleTracker.record?.lease_ms ?? 0) + stepMilliseconds;
     return pollUntil(region, "a standby to be promoted", limit, () => {
-      const { record } = region.standing;
+      const { record } = region.roleTracker;
       return Promise.resolve(record?.life === state.life ? undefined : record?.region);
     });
   });
@@ -166,7 +162,7 @@ async function relinquishPrimary(region: Region, primary: VersionedState, report
 }
 
 async function switchBack(region: Region, from: string, report: ProgressReporter): Promise<void> {
-  const { others, settings } = region.parts;
+  const { others, settings } = region.deps;
   const { region: name, rto } = settings();
   await pollUntil(region, `${name} to replicate from ${from}`, Math.max(rto, stepMilliseconds), async () => {
     const { position, primary } = await region.status();
@@ -177,16 +173,16 @@ async function switchBack(region: Region, from: string, report: ProgressReporter
 }
 
 async function requirePrimary(region: Region): Promise<VersionedState> {
-  if (region.standing.soloPrimary !== undefined)
+  if (region.roleTracker.soloPrimary !== undefined)
     throw new Error("there is no regional failover yet, so the primary cannot move; see quorumkit regions status");
-  const { state } = await region.standing.poll();
-  if (region.standing.primaryRevision() === state.revision) return state;
-  throw new Error(`${region.parts.settings().region} is not the primary; see quorumkit regions status`);
+  const { state } = await region.roleTracker.poll();
+  if (region.roleTracker.primaryRevision() === state.revision) return state;
+  throw new Error(`${region.deps.settings().region} is not the primary; see quorumkit regions status`);
 }
 
-function requirePromotable({ parts }: Region, primary: VersionedState, status: RegionStatus): void {
+function requirePromotable({ deps }: Region, primary: VersionedState, status: RegionStatus): void {
   const { region, position, lag_seconds: lag, witnessed, reason } = status;
-  const { lagThreshold } = parts.settings();
+  const { lagThreshold } = deps.settings();
   const follows = position !== null && primary.position !== null && sameSource(position, primary.position);
   if (!witnessed || !follows)
     throw new Error(`${region} cannot be promoted: ${reason ?? "it has no complete copy yet"}`);
@@ -202,9 +198,9 @@ async function withWritesStopped<Result>(
   report: ProgressReporter,
   work: (state: VersionedState) => Promise<Result>,
 ): Promise<Result> {
-  const { store, settings, clock } = region.parts;
+  const { store, settings, clock } = region.deps;
   const { region: name, rto, lease } = settings();
-  const maxDuration = Math.max(rto / 2, takeOverMilliseconds(lease) + 2 * stepMilliseconds);
+  const maxDuration = Math.max(rto / 2, failoverDelayMilliseconds(lease) + 2 * stepMilliseconds);
   const leaving = { until: clock().wall + maxDuration, renews: true };
   const state = await stopWrites(store, primary, { role: "leaving", leaving });
   report(`${name} has stopped accepting writes`);
@@ -212,11 +208,11 @@ async function withWritesStopped<Result>(
     return await work(state);
   } catch (error) {
     await pollUntil(region, "the witnesses to respond", stepMilliseconds, async () => {
-      const view = await region.standing.poll();
+      const view = await region.roleTracker.poll();
       await region.resume(view);
       return isOwnRecord(state, view.record) ? undefined : true;
     });
-    const primary = region.standing.record?.region ?? name;
+    const primary = region.roleTracker.record?.region ?? name;
     throw new Error(`${(error as Error).message}; ${primary} is the primary`, { cause: error });
   }
 }
@@ -228,7 +224,7 @@ async function waitForCatchUp(
   report: ProgressReporter,
 ): Promise<RegionStatus> {
   const status = await pollUntil(region, `${target} to receive the last write`, stepMilliseconds, async () => {
-    const status = await region.parts.others.status(target);
+    const status = await region.deps.others.status(target);
     const { position } = status;
     return position && last && sameSource(position, last) && position.revision >= last.revision ? status : undefined;
   });
@@ -241,13 +237,13 @@ async function waitUntilWritable(region: Region, name: string, limit: number): P
     region,
     `${name} to accept writes`,
     limit,
-    async () => (await region.parts.others.status(name)).writable || undefined,
+    async () => (await region.deps.others.status(name)).writable || undefined,
   );
 }
 
 /** Polls until `check` returns a value, and retries after errors. */
 async function pollUntil<Result>(
-  { parts: { clock } }: Region,
+  { deps: { clock } }: Region,
   condition: string,
   limit: number,
   check: () => Promise<Result | undefined>,
@@ -266,6 +262,6 @@ async function pollUntil<Result>(
   throw new Error(`timed out after ${Math.round(limit / 1000)} s waiting for ${condition}${reason}`);
 }
 
-function secondsSince({ parts }: Region, begin: number): number {
-  return Math.round(parts.clock().steady - begin) / 1000;
+function secondsSince({ deps }: Region, begin: number): number {
+  return Math.round(deps.clock().steady - begin) / 1000;
 }

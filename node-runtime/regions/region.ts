@@ -51,8 +51,8 @@ const firstStepMilliseconds = 10_000;
 const maxForks = 16;
 
 export class Region {
-  readonly parts: RegionDeps;
-  readonly standing: RoleTracker;
+  readonly deps: RegionDeps;
+  readonly roleTracker: RoleTracker;
   readonly bootstrap: Bootstrap;
   /** The latest drill, as last read by this node. */
   drill: Drill | null = null;
@@ -62,26 +62,26 @@ export class Region {
   #problem: string | undefined;
   #soloEnded = false;
 
-  constructor(parts: RegionDeps) {
-    this.parts = parts;
-    this.standing = new RoleTracker(parts);
-    this.bootstrap = new Bootstrap(parts, this.standing);
+  constructor(deps: RegionDeps) {
+    this.deps = deps;
+    this.roleTracker = new RoleTracker(deps);
+    this.bootstrap = new Bootstrap(deps, this.roleTracker);
   }
 
   /** Waits briefly for the region's role, so that a node of the primary accepts writes as soon as it is ready. */
   async start(): Promise<void> {
-    const { settings, log } = this.parts;
-    const { standing } = this;
-    await withTimeout(standing.poll(), settings().timeout).catch(() => undefined);
+    const { settings, log } = this.deps;
+    const { roleTracker } = this;
+    await withTimeout(roleTracker.poll(), settings().timeout).catch(() => undefined);
     // The node starts even without a role, regardless of the other regions.
-    if (standing.record === null && standing.state?.role === "standby")
+    if (roleTracker.record === null && roleTracker.state?.role === "standby")
       await withTimeout(this.bootstrap.step(undefined), firstStepMilliseconds).catch(() => undefined);
-    await withTimeout(standing.renewSolo(), settings().timeout).catch(() => undefined);
+    await withTimeout(roleTracker.renewSolo(), settings().timeout).catch(() => undefined);
     const onError = (error: unknown, consecutiveFailures: number): void => {
       if (consecutiveFailures > 1 || error instanceof StateChangedError) return;
       log.warn({ reason: (error as Error).message }, "cannot determine the role of this region");
     };
-    const backoffMilliseconds = { first: 100, most: settings().round };
+    const backoffMilliseconds = { initial: 100, max: settings().round };
     this.#loops = [
       new Loop({ round: () => this.#round(), onError, backoffMilliseconds }),
       new Loop({ round: () => this.#heartbeat(), onError, backoffMilliseconds }),
@@ -95,11 +95,11 @@ export class Region {
 
   /** @throws StoreError if the region has no quorum */
   async status(): Promise<RegionStatus> {
-    const { store, settings, clock } = this.parts;
+    const { store, settings, clock } = this.deps;
     const { state, now } = await readState(store);
-    const { record, failure, soloPrimary } = this.standing;
+    const { record, failure, soloPrimary } = this.roleTracker;
     const alone = record === null && (await readSolo(store)) !== undefined;
-    const writable = this.standing.primaryRevision() === state.revision;
+    const writable = this.roleTracker.primaryRevision() === state.revision;
     const position =
       state.role === "primary"
         ? await withLatestHeartbeat(store, state.position && { ...state.position, revision: now })
@@ -123,7 +123,7 @@ export class Region {
   }
 
   #describeProblem(): string | undefined {
-    const { record, failure, soloPrimary, primarySilent } = this.standing;
+    const { record, failure, soloPrimary, primarySilent } = this.roleTracker;
     const waiting = record === null ? this.bootstrap.reason : undefined;
     // The witnesses are not expected to respond while the primary is alone.
     if (soloPrimary !== undefined) return waiting ?? this.#problem;
@@ -136,13 +136,13 @@ export class Region {
   async resume(view: LeaseView): Promise<void> {
     const { state, record } = view;
     if (state.role !== "leaving" || record === null || !isOwnRecord(state, record)) return;
-    await this.standing.replace(view, { ...record, epoch: record.epoch + 1 });
+    await this.roleTracker.replace(view, { ...record, epoch: record.epoch + 1 });
   }
 
   async #round(): Promise<number> {
-    const { isLeader, settings } = this.parts;
-    const view = await this.standing.poll().catch((error: unknown) => {
-      if (!(error instanceof CallError) || this.standing.record !== null) throw error;
+    const { isLeader, settings } = this.deps;
+    const view = await this.roleTracker.poll().catch((error: unknown) => {
+      if (!(error instanceof CallError) || this.roleTracker.record !== null) throw error;
     });
     if (!isLeader()) {
       this.#problem = undefined;
@@ -161,11 +161,11 @@ export class Region {
   async #reconcileWithoutRecord(view: LeaseView | undefined): Promise<boolean> {
     this.#soloEnded = false;
     if (await this.bootstrap.step(view)) return true;
-    const primary = toSoloPrimary(this.standing.soloPrimary);
+    const primary = toSoloPrimary(this.roleTracker.soloPrimary);
     if (primary === null && view === undefined)
-      throw new CallError(this.standing.failure ?? "the witnesses do not respond");
-    const { state } = await readState(this.parts.store);
-    if (primary !== null && state.role === "standby" && this.parts.isLeader()) this.#follow(primary, state);
+      throw new CallError(this.roleTracker.failure ?? "the witnesses do not respond");
+    const { state } = await readState(this.deps.store);
+    if (primary !== null && state.role === "standby" && this.deps.isLeader()) this.#follow(primary, state);
     return false;
   }
 
@@ -174,7 +174,7 @@ export class Region {
    * @returns whether anything changed
    */
   async #reconcile(view: LeaseView, record: PrimaryRecord): Promise<boolean> {
-    const { store, clock, log } = this.parts;
+    const { store, clock, log } = this.deps;
     const { state } = view;
     if (!this.#soloEnded && (await readSolo(store)) !== undefined) await endSolo(store);
     this.#soloEnded = true;
@@ -196,7 +196,7 @@ export class Region {
 
   async #promote(record: PrimaryRecord): Promise<void> {
     const { epoch, shift } = record;
-    const { store, clock, log } = this.parts;
+    const { store, clock, log } = this.deps;
     await this.#stopFollowing();
     const { state } = await readState(store);
     if (!isPromotionPending(state, record)) return;
@@ -212,20 +212,21 @@ export class Region {
 
   /** The primary is gone. It is not contacted, because it has already fenced itself. */
   async #failOver(view: LeaseView, record: PrimaryRecord): Promise<boolean> {
-    const { settings, others, store } = this.parts;
+    const { settings, others, store } = this.deps;
     const { region, automated, lease } = settings();
     const statuses = automated ? await others.statuses(record.region) : [];
     const { state } = await readState(store);
     const blocker = automated
       ? findPromotionBlocker(record, state.position, statuses, settings())
       : "automated_failover is off";
-    if (blocker === undefined) return this.standing.replace(view, nextRecord(record, { ...state, region }, { lease }));
+    if (blocker === undefined)
+      return this.roleTracker.replace(view, nextRecord(record, { ...state, region }, { lease }));
     this.#reportProblem(`${record.region} is down, and this region is not promoted: ${blocker}`);
     return false;
   }
 
   #follow({ epoch, region: primary }: Pick<PrimaryRecord, "epoch" | "region">, state: VersionedState): void {
-    const { store, others, log, settings } = this.parts;
+    const { store, others, log, settings } = this.deps;
     if (this.#following !== undefined) {
       if (this.#following.epoch !== epoch) this.#following.stop.abort();
       return;
@@ -240,7 +241,7 @@ export class Region {
       state,
       log,
       prepare: (changes) =>
-        this.parts.beforeReplication?.({ changes, download: (path) => others.download(primary, path, stop.signal) }),
+        this.deps.beforeReplication?.({ changes, download: (path) => others.download(primary, path, stop.signal) }),
       async *open(position) {
         for await (const lines of others.stream(primary, { epoch, position }, stop.signal)) {
           clearProblem();
@@ -262,15 +263,15 @@ export class Region {
   }
 
   async #heartbeat(): Promise<number> {
-    const { store, isLeader, clock } = this.parts;
-    await this.standing.renewSolo();
-    const held = this.standing.primaryRevision();
+    const { store, isLeader, clock } = this.deps;
+    await this.roleTracker.renewSolo();
+    const held = this.roleTracker.primaryRevision();
     if (held !== undefined && isLeader()) await writeFenced(store, held, [putHeartbeat(clock().wall)]);
     return beatMilliseconds;
   }
 
   #reportProblem(problem: string): void {
-    if (problem !== this.#problem) this.parts.log.warn(problem);
+    if (problem !== this.#problem) this.deps.log.warn(problem);
     this.#problem = problem;
   }
 }

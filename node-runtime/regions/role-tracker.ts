@@ -1,5 +1,5 @@
 /** Tracks a region's role on one node: the region's state, the witnesses' record, and the lease. */
-import { takeOverMilliseconds } from "@quorumkit/schema";
+import { failoverDelayMilliseconds } from "@quorumkit/schema";
 import { Mutex } from "../common/mutex.ts";
 import { ApiProblem } from "../http/problem.ts";
 import type { WriteOutcome } from "../store/errors.ts";
@@ -128,7 +128,7 @@ export class RoleTracker implements Fence {
   }
 
   get #expired(): boolean {
-    return this.#lease.unchangedFor >= takeOverMilliseconds(this.record?.lease_ms ?? this.#deps.settings().lease);
+    return this.#lease.unchangedFor >= failoverDelayMilliseconds(this.record?.lease_ms ?? this.#deps.settings().lease);
   }
 
   /** The primary whose solo lease is still valid, unless the witnesses name a different one. */

@@ -46,8 +46,8 @@ test("API and metrics serve a renewed certificate without a restart, and ignore 
   for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 
   await writeFile(certFile, "not a certificate");
-  const refusal = await waitForLogRecord(node.records, "new certificate rejected; keeping the previous one");
-  assert.match(String(refusal["reason"]), /^api\.tls\.cert_file: .*node\.crt does not contain a PEM certificate$/);
+  const rejection = await waitForLogRecord(node.records, "new certificate rejected; keeping the previous one");
+  assert.match(String(rejection["reason"]), /^api\.tls\.cert_file: .*node\.crt does not contain a PEM certificate$/);
   for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 });
 
@@ -78,12 +78,12 @@ test("a reload also rechecks the certificates", async (t) => {
   t.after(() => {
     files.close();
   });
-  const told: Date[] = [];
-  files.onChange(({ notAfter }) => told.push(notAfter));
+  const reported: Date[] = [];
+  files.onChange(({ notAfter }) => reported.push(notAfter));
   assert.equal(await files.check(), false);
   const { notAfter } = await writeTestCertificate(directory, { days: 50 });
   assert.equal(await files.check(), true);
-  assert.deepEqual(told, [notAfter]);
+  assert.deepEqual(reported, [notAfter]);
   assert.deepEqual(files.notAfter, notAfter);
   // An expired certificate does not replace a valid one.
   await writeTestCertificate(directory, { days: 10 });

@@ -21,19 +21,19 @@ import {
  * @returns its address
  */
 async function startNode(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<string> {
-  const place = await createNodeSetup(config);
-  t.after(place.remove);
-  const node = await spawnNode(place);
+  const location = await createNodeSetup(config);
+  t.after(location.remove);
+  const node = await spawnNode(location);
   t.after(async () => {
     node.process.kill("SIGTERM");
     await node.ended;
   });
-  return place.url;
+  return location.url;
 }
 
 const api_keys = getCallerApiKeys();
 
-for (const { name, system = "coordinator", security, asked } of [
+for (const { name, system = "coordinator", security, asked: requested } of [
   { name: "without credentials", security: {}, asked: { auth: false, admin: "everybody" } },
   {
     name: "as components make it",
@@ -52,7 +52,7 @@ for (const { name, system = "coordinator", security, asked } of [
     const operations = await readOperations(system);
     const found = await probeAccessTable(operations, await startNode(t, { system, security }));
     for (const line of [`${t.name}:`, ...formatTable(found)]) t.diagnostic(line);
-    assert.deepEqual(found, expectedTable(operations, asked));
+    assert.deepEqual(found, expectedTable(operations, requested));
   });
 }
 

@@ -9,8 +9,8 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { createNodeSetup, spawnNode, type NodeSetup } from "../support/running-cluster.ts";
 import { requestJson } from "../support/json-request.ts";
 import { startS3Server } from "../support/versitygw.ts";
-import { password, expectRestore, runProcess } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
+import { password, expectRestore, runProcess } from "./restore-support.ts";
 
 test("a single node backs up to a bucket, and a separately stored key restores a different node from it", async (t) => {
   const buckets = await startS3Server();
@@ -56,14 +56,14 @@ test("a single node backs up to a bucket, and a separately stored key restores a
   const node = await spawnNode(lost);
   const written = await requestJson(`${lost.url}/api/v1/kv/kept`, { method: "PUT", body: { count: 7 } });
   assert.equal(written.status, 200, JSON.stringify(written.body));
-  const made = await runProcess("backup-data", "--config", lost.file, "--json");
-  assert.equal(made.code, 0, made.errors);
+  const created = await runProcess("backup-data", "--config", lost.file, "--json");
+  assert.equal(created.code, 0, created.errors);
   node.process.kill("SIGKILL");
   await node.ended;
 
   const listed = await runProcess("backups", "--config", lost.file, "--identity", keyFile, "--json");
   const { backups } = JSON.parse(listed.out) as { backups: { id: string }[] };
-  assert.equal(backups.at(-1)?.id, (JSON.parse(made.out) as { backup: { id: string } }).backup.id);
+  assert.equal(backups.at(-1)?.id, (JSON.parse(created.out) as { backup: { id: string } }).backup.id);
 
   const next = await createSetup("elsewhere", {});
   const report = await expectRestore("--config", next.file, "--from", "s3://backups/orders", "--identity", keyFile);
@@ -105,7 +105,7 @@ test("the store's WAL does not grow while a bucket hangs during a backup", async
   const write = (key: string) => requestJson(`${setup.url}/api/v1/kv/${key}`, { method: "PUT", body: value });
   for (let number = 0; number < 50; number += 1) await write(`kept-${number}`);
   process.kill(buckets.pid, "SIGSTOP");
-  const made = requestJson(`${setup.url}/api/v1/backups`, { method: "POST", timeout: 120_000 });
+  const created = requestJson(`${setup.url}/api/v1/backups`, { method: "POST", timeout: 120_000 });
   // 160 MB: the WAL grows at least this large if none of it can be reclaimed.
   await Promise.all(
     Array.from({ length: 8 }, async (_each, writer) => {
@@ -115,6 +115,6 @@ test("the store's WAL does not grow while a bucket hangs during a backup", async
   const { size } = await stat(join(setup.directory, "data", "store", "store.sqlite-wal"));
   process.kill(buckets.pid, "SIGCONT");
   assert.ok(size < 100_000_000, `${size} bytes`);
-  const { status, body } = await made;
+  const { status, body } = await created;
   assert.equal(status, 200, JSON.stringify(body));
 });

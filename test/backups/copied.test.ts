@@ -61,9 +61,9 @@ test(`after each file, restores the newest complete state and reports the rest (
       assert.equal(code, reached === 0 ? 1 : 0, about);
       if (reached === 0) continue;
       assert.equal((JSON.parse(out) as { keys: number }).keys, reached, about);
-      const told = errors.split("\n").filter((line) => line.startsWith("skipped: "));
+      const reported = errors.split("\n").filter((line) => line.startsWith("skipped: "));
       assert.deepEqual(
-        records.filter(({ id }) => told.some((line) => line.includes(id))),
+        records.filter(({ id }) => reported.some((line) => line.includes(id))),
         records.filter((record) => record.toRevision > reached && partsOf(record) > 0),
         about,
       );

@@ -381,16 +381,16 @@ for (const { name, of, damage, read, code = "backup-damaged", names, reason } of
     cpSync(of.folder, copy.folder, { recursive: true });
     await damage(copy);
     const before = contents(copy.folder);
-    const refusal = await (read?.(copy) ?? readBack(copy, copy.newer.id)).then(
+    const rejection = await (read?.(copy) ?? readBack(copy, copy.newer.id)).then(
       () => assert.fail("it was read as if it were sound"),
       (error: unknown) => error,
     );
-    assert.ok(refusal instanceof BackupError, String(refusal));
-    assert.equal(refusal.code, code, refusal.message);
-    assert.match(refusal.message, reason);
+    assert.ok(rejection instanceof BackupError, String(rejection));
+    assert.equal(rejection.code, code, rejection.message);
+    assert.match(rejection.message, reason);
     const subject = names?.(copy) ?? copy.newer.id;
-    assert.ok(refusal.message.includes(subject), `${refusal.message} doesn't name ${subject}`);
-    assert.doesNotMatch(refusal.message, /\n|correct horse/);
+    assert.ok(rejection.message.includes(subject), `${rejection.message} doesn't name ${subject}`);
+    assert.doesNotMatch(rejection.message, /\n|correct horse/);
     assert.deepEqual(contents(copy.folder), before, "reading changed something");
   });
 }

@@ -43,9 +43,9 @@ async function createSetup(
   { engine = "embedded", enabled = false } = {},
 ): Promise<NodeSetup> {
   const backup = { ...folder.config["backup"], enabled, drill: { enabled: false } };
-  const made = await createNodeSetup({ cluster: { name: "test" }, backup, consensus: { engine } });
-  t.after(() => made.remove());
-  return made;
+  const created = await createNodeSetup({ cluster: { name: "test" }, backup, consensus: { engine } });
+  t.after(() => created.remove());
+  return created;
 }
 
 interface DrillReport {
@@ -200,9 +200,9 @@ test("the throwaway node's config is valid for every system", (t) => {
   const config = testConfig(join(directory, "data"));
   for (const system of ["ollamamax", "coordinator", "grape", "maif"]) {
     const ports = { api: 1, client: 2, peer: 3 };
-    const made = throwawayConfig(config, { cluster: "test", system }, directory, ports);
-    assert.equal(made.config.system, system);
-    assert.deepEqual([made.config.p2p.enabled, made.config.backup.enabled], [false, false]);
+    const created = throwawayConfig(config, { cluster: "test", system }, directory, ports);
+    assert.equal(created.config.system, system);
+    assert.deepEqual([created.config.p2p.enabled, created.config.backup.enabled], [false, false]);
   }
 });
 

@@ -168,9 +168,9 @@ test("unusable storage is logged once, counted on each failure, and affects noth
     return Number(/^coordinator_backup_failures_total\{operation="full"\} (\d+)$/m.exec(text)?.[1]);
   };
   await until("it failed three times", limit, async () => ((await failures()) >= 3 ? true : undefined));
-  const said = node.records.filter(({ operation }) => operation === "full");
-  assert.equal(said.length, 1);
-  assert.match(String(said[0]?.["reason"]), /storage/);
+  const output = node.records.filter(({ operation }) => operation === "full");
+  assert.equal(output.length, 1);
+  assert.match(String(output[0]?.["reason"]), /storage/);
   assert.equal((await fetch(`${setup.url}/api/v1/ready`)).status, 200);
   const put = await fetch(`${setup.url}/api/v1/kv/a`, {
     method: "PUT",

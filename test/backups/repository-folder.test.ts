@@ -16,11 +16,11 @@ import {
   createImage,
   testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
-import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
 
@@ -113,15 +113,15 @@ test("a folder on the node's data disk leaves the node's disk reserve free", asy
 
 test("a node's own backups and checkpoints never use up the space that it needs for writes", async (t) => {
   using small = smallFileSystem(48);
-  const place = await createNodeSetup({
+  const location = await createNodeSetup({
     storage: { data_dir: join(small.path, "data") },
     backup: { enabled: true, drill: { enabled: false }, delta: { enabled: false }, storage: { encryption: false } },
     recovery: { enabled: true, checkpoint_interval: "10s" },
   });
-  t.after(() => place.remove());
-  const node = await spawnNode(place);
+  t.after(() => location.remove());
+  const node = await spawnNode(location);
   const write = async (key: string): Promise<void> => {
-    const { status, body } = await requestJson(`${place.url}/api/v1/kv/${key}`, {
+    const { status, body } = await requestJson(`${location.url}/api/v1/kv/${key}`, {
       method: "PUT",
       body: randomBytes(190_000).toString("base64"),
     });
@@ -130,7 +130,7 @@ test("a node's own backups and checkpoints never use up the space that it needs 
   try {
     for (let index = 0; index < 16; index += 1) await write(`large-${index}`);
     const refused = await until("there is no room for another backup", 60_000, async () => {
-      const { status, body } = await requestJson(`${place.url}/api/v1/backups`, { method: "POST" });
+      const { status, body } = await requestJson(`${location.url}/api/v1/backups`, { method: "POST" });
       return status === 200 ? undefined : (body as { backup_code: string; detail: string });
     });
     assert.equal(refused.backup_code, "backup-storage-full");
@@ -147,18 +147,18 @@ test("a node's own backups and checkpoints never use up the space that it needs 
 
 test("fails operations in progress if a folder hangs, and uses it again when it responds", async (t) => {
   const path = folderFor(t);
-  const place = new TimeoutObjectStore(new FilesystemObjectStore(backupStoreOwner, path), 1_000);
+  const location = new TimeoutObjectStore(new FilesystemObjectStore(backupStoreOwner, path), 1_000);
   // Opening a pipe without a writer blocks, like opening a file on an unreachable server.
   execFileSync("mkfifo", [join(path, "key")]);
-  const content = await place.get("key");
+  const content = await location.get("key");
   assert.ok(content);
   const unavailable = (sentence: RegExp) => rejectedWith("backup-storage-unavailable", sentence);
   await assert.rejects(
     readAll(content, 100),
     unavailable(/has transferred no data for 1 s: check that its server is running/),
   );
-  await assert.rejects(place.list("full"), unavailable(/has not responded to an earlier request yet/));
+  await assert.rejects(location.list("full"), unavailable(/has not responded to an earlier request yet/));
   writeFileSync(join(path, "key"), "");
-  const listed = await until("it is asked again", 10_000, () => place.list("full").catch(() => undefined));
+  const listed = await until("it is asked again", 10_000, () => location.list("full").catch(() => undefined));
   assert.deepEqual(listed, []);
 });

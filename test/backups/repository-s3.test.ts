@@ -93,13 +93,13 @@ test("round-trips a state and stores it encrypted", async () => {
     ["kv/c", "three"],
   ]);
   assert.deepEqual(await allEntries((await again.open(latest)).entries()), sortedEntries(after));
-  const place = join(buckets.bucketFolder("backups"), "round/trip");
+  const location = join(buckets.bucketFolder("backups"), "round/trip");
   for (const name of ["key", `full/${full.id}.data`, `full/${full.id}.json`, `delta/${delta.id}.data`]) {
-    assert.ok(isEncrypted(readFileSync(join(place, name))), `${name} is not encrypted`);
+    assert.ok(isEncrypted(readFileSync(join(location, name))), `${name} is not encrypted`);
   }
   await again.remove([delta.id, full.id]);
   assert.deepEqual(await again.list(), { backups: [], problems: [] });
-  assert.deepEqual(readdirSync(place), ["key"]);
+  assert.deepEqual(readdirSync(location), ["key"]);
   await again.close();
 });
 
@@ -234,11 +234,13 @@ test("aborts uploads that a killed process left open, but not those of other clu
 
 test("fails operations in progress if the service hangs, and uses it again when it responds", async () => {
   const { bucket = "", ...storage } = settings("hangs").storage;
-  const place = new TimeoutObjectStore(openS3Store(backupStoreOwner, { ...storage, bucket }, "hangs"), 1_000);
-  await place.put("full/before.data", singleChunk(Buffer.from("content")));
+  const location = new TimeoutObjectStore(openS3Store(backupStoreOwner, { ...storage, bucket }, "hangs"), 1_000);
+  await location.put("full/before.data", singleChunk(Buffer.from("content")));
   await freeze(buckets.pid);
   try {
-    const { code, message } = await getRejection(() => place.put("full/x.data", singleChunk(Buffer.from("content"))));
+    const { code, message } = await getRejection(() =>
+      location.put("full/x.data", singleChunk(Buffer.from("content"))),
+    );
     assert.equal(code, "backup-storage-unavailable");
     assert.match(
       message,
@@ -248,17 +250,17 @@ test("fails operations in progress if the service hangs, and uses it again when 
     process.kill(buckets.pid, "SIGCONT");
   }
   await until("it is asked again", 30_000, () =>
-    place.put("full/after.data", singleChunk(Buffer.from("content"))).then(
+    location.put("full/after.data", singleChunk(Buffer.from("content"))).then(
       () => true,
       () => undefined,
     ),
   );
-  await place.close();
+  await location.close();
 });
 
 test("a bucket check leaves nothing behind and names the missing permission", async () => {
-  const place = "s3://backups/checked";
-  assert.deepEqual(await checkLocation(settings("checked")), { place, warnings: [] });
+  const location = "s3://backups/checked";
+  assert.deepEqual(await checkLocation(settings("checked")), { place: location, warnings: [] });
   assert.deepEqual(
     [readdirSync(buckets.bucketFolder("backups")).includes("checked"), await openUploads()],
     [false, []],

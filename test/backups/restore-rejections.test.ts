@@ -220,13 +220,13 @@ async function killAt(file: string, marker: string): Promise<void> {
     env: nodeEnvironment(),
     stdio: ["ignore", "ignore", "pipe"],
   });
-  let said = "";
+  let output = "";
   child.stderr.on("data", (chunk: Buffer) => {
-    said += chunk.toString();
-    if (said.includes(marker)) child.kill("SIGKILL");
+    output += chunk.toString();
+    if (output.includes(marker)) child.kill("SIGKILL");
   });
   await once(child, "close");
-  assert.ok(said.includes(marker), said);
+  assert.ok(output.includes(marker), output);
 }
 
 /** Returns the number of user keys in a store, and its revision. */

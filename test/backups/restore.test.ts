@@ -7,6 +7,7 @@ import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-c
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 import { requestJson } from "../support/json-request.ts";
+import { folderFor } from "../support/temporary.ts";
 import {
   backUpSingleNode,
   backUpMap,
@@ -16,7 +17,6 @@ import {
   run,
   type BackupFolder,
 } from "./restore-support.ts";
-import { folderFor } from "../support/temporary.ts";
 
 const keys = 50;
 /** Short, so that tasks that were running at backup time are soon reassigned. */
@@ -42,8 +42,8 @@ type ApiClient = (
 
 function createApiClient(url: string): ApiClient {
   return async (path, method = "GET", body?) => {
-    const answer = await requestJson(`${url}${path}`, { method, ...(body === undefined ? {} : { body }) });
-    return { status: answer.status, body: answer.body as Record<string, unknown> };
+    const response = await requestJson(`${url}${path}`, { method, ...(body === undefined ? {} : { body }) });
+    return { status: response.status, body: response.body as Record<string, unknown> };
   };
 }
 

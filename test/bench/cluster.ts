@@ -60,11 +60,12 @@ export interface ClusterReport {
  */
 export async function measureCluster(seconds: number, kills: number, command: string): Promise<ClusterReport> {
   const cluster = await createCluster(3, { consensus: presetTiming });
-  const setups = cluster.members.map((place) => ({ ...place, command }));
+  const setups = cluster.members.map((location) => ({ ...location, command }));
   const members: Member[] = [];
   try {
     const nodes = await startMembers(setups);
-    for (const [index, place] of setups.entries()) members.push({ place, node: nodes[index] as SpawnedNode });
+    for (const [index, location] of setups.entries())
+      members.push({ place: location, node: nodes[index] as SpawnedNode });
     const compared = await compareWithPlainEtcd(members, seconds);
     const times: number[] = [];
     for (let kill = 0; kill < kills; kill += 1) times.push(await killLeader(members));
@@ -91,7 +92,7 @@ async function compareWithPlainEtcd(
   try {
     const api = {
       generator: "load.ts",
-      addresses: members.map(({ place }) => place.url),
+      addresses: members.map(({ place: location }) => location.url),
       pids: members.map(({ node }) => node.process.pid ?? 0),
     } as const;
     const plain = {
@@ -130,7 +131,7 @@ async function compareWithPlainEtcd(
 async function measureMinReadCost(members: readonly Member[], plain: Scenario, seconds: number): Promise<number> {
   const servers: BareServer[] = [];
   try {
-    for (const { place } of members) servers.push(await startBareServer(place.engineUrl));
+    for (const { place: location } of members) servers.push(await startBareServer(location.engineUrl));
     const engines = await Promise.all(members.map(({ node }) => getChildPids(node.process.pid ?? 0)));
     const pids = [...servers.map(({ pid }) => pid), ...engines.flat()];
     const bare: Scenario = {
@@ -182,7 +183,7 @@ async function killLeader(members: Member[]): Promise<number> {
   await leader.node.ended;
   const others = members.filter((member) => member !== leader);
   await until("a write is acknowledged again", 30_000, async () => {
-    for (const { place } of others) if (await tryWrite(place)) return true;
+    for (const { place: location } of others) if (await tryWrite(location)) return true;
     return undefined;
   });
   const took = performance.now() - killed;
@@ -194,8 +195,8 @@ async function killLeader(members: Member[]): Promise<number> {
 
 async function findLeader(members: readonly Member[]): Promise<Member> {
   return until("a leader is known", 30_000, async () => {
-    for (const { place } of members) {
-      const response = await fetch(`${place.url}/api/status`);
+    for (const { place: location } of members) {
+      const response = await fetch(`${location.url}/api/status`);
       const { current_leader: id } = (await response.json()) as { current_leader: string | null };
       const found = members.find((member) => member.place.id === id);
       if (found !== undefined) return found;

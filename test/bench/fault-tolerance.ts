@@ -175,8 +175,8 @@ function createConfigs(backups: string, passwordFile: string): Record<Mode, Conf
 }
 
 async function createSingleNode(config: Config, command: string): Promise<Deployment> {
-  const place = await createNodeSetup(config);
-  return { places: [{ ...place, command }], remove: place.remove };
+  const location = await createNodeSetup(config);
+  return { places: [{ ...location, command }], remove: location.remove };
 }
 
 async function createMembers(config: Config, command: string): Promise<Deployment> {
@@ -252,13 +252,13 @@ async function runRound(
 }
 
 async function load(
-  { places }: Deployment,
+  { places: locations }: Deployment,
   nodes: readonly SpawnedNode[],
   kind: Kind,
   seconds: number,
   core?: string,
 ): Promise<Load> {
-  const urls = places.map(({ url }) => url);
+  const urls = locations.map(({ url }) => url);
   const before = await getTotalCpuSeconds(nodes);
   const { perSecond, clientMicroseconds, refused } = await measure("load.ts", urls, kind, clients, seconds, core);
   const used = (await getTotalCpuSeconds(nodes)) - before;

@@ -50,19 +50,19 @@ export async function startNode(
   command: string,
   seed?: (store: Store) => Promise<void>,
 ): Promise<GrowthNode> {
-  const { place, remove } = await prepareNode(system, engine);
+  const { place: location, remove } = await prepareNode(system, engine);
   if (seed !== undefined && engine === "embedded") {
     // The node must have claimed its store first.
-    await stop(await spawnNode({ ...place, command }));
-    const store = await openEmbeddedStore({ directory: join(place.directory, "data", "store") });
+    await stop(await spawnNode({ ...location, command }));
+    const store = await openEmbeddedStore({ directory: join(location.directory, "data", "store") });
     await seed(store).finally(() => store.close());
   }
-  const node = await spawnNode({ ...place, command }).catch(async (error: unknown) => {
+  const node = await spawnNode({ ...location, command }).catch(async (error: unknown) => {
     await remove();
     throw error;
   });
   if (seed !== undefined && engine !== "embedded") {
-    const direct = await openTestStore([(place as MemberSetup).engineUrl], {
+    const direct = await openTestStore([(location as MemberSetup).engineUrl], {
       cacheBytes: 0,
       requestTimeoutMilliseconds: 60_000,
     });
@@ -70,9 +70,9 @@ export async function startNode(
   }
   const family = await getProcessTree(node.process.pid ?? 0);
   return {
-    url: place.url,
+    url: location.url,
     request: async <Body>(path: string, options?: JsonRequestOptions) =>
-      (await requestWithRetry(place.url + path, options)) as Body,
+      (await requestWithRetry(location.url + path, options)) as Body,
     cpuMicroseconds: () => readCpuMicroseconds(family),
     stop: async () => {
       await stop(node);
@@ -88,8 +88,8 @@ async function stop(node: SpawnedNode): Promise<void> {
 
 async function prepareNode(system: System, engine: Engine): Promise<{ place: NodeSetup; remove: () => Promise<void> }> {
   if (engine === "embedded") {
-    const place = await createNodeSetup(configs[system]);
-    return { place, remove: place.remove };
+    const location = await createNodeSetup(configs[system]);
+    return { place: location, remove: location.remove };
   }
   const { members, remove } = await createCluster(1, {
     ...configs[system],

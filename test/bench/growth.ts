@@ -19,7 +19,7 @@ const steps = [
 const allowedRatio = 1.5;
 
 /** If a ratio is too high after the minimum number of rounds, more are run: noise averages out, real growth does not. */
-const rounds = { least: 9, most: 27 } as const;
+const rounds = { min: 9, max: 27 } as const;
 
 /**
  * Each call first runs concurrently for this many unmeasured rounds. Filling warms up the JIT of the largest node more than
@@ -134,7 +134,7 @@ async function compare(subjects: readonly Subject[]): Promise<Row[]> {
         cells.map(({ costs }) => costs),
       ),
     );
-  for (let round = 0; round < rounds.least || (round < rounds.most && summary().some(grows)); round += 1) {
+  for (let round = 0; round < rounds.min || (round < rounds.max && summary().some(grows)); round += 1) {
     for (const { cells } of lines) {
       for (const { node, call, costs } of round % 2 === 0 ? cells : cells.toReversed()) {
         const before = await node.cpuMicroseconds();

@@ -119,7 +119,11 @@ async function handWrittenProgram(plan: KubernetesPlan, kubernetes: Kubernetes, 
   const kept = join(folder, "materials");
   await mkdir(kept);
   const certificates = { clusterName: plan.spec.name, nodes: certificateSubjects(plan) };
-  const { texts } = await ensureMaterials(kept, { drawn: getRequiredMaterials(plan).drawn, certificates }, Date.now);
+  const { texts } = await ensureMaterials(
+    kept,
+    { secretNames: getRequiredMaterials(plan).secretNames, certificates },
+    Date.now,
+  );
   const lines = resolveObjects(plan, texts).map(
     ({ key, manifest, after }) =>
       `made[${JSON.stringify(key)}] = new ${className(manifest)}(${JSON.stringify(key)}, ${JSON.stringify(manifest)}, ` +

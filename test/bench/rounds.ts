@@ -84,7 +84,15 @@ async function load(
   const [ownBefore, allBefore, before] = await sampleCpu();
   const measured = await measure(generator, addresses, kind, clients, seconds);
   const [ownAfter, allAfter, after] = await sampleCpu();
-  const { answered, perSecond, p50Milliseconds, p99Milliseconds, clientMicroseconds, refused, lifeSeconds } = measured;
+  const {
+    answered: responded,
+    perSecond,
+    p50Milliseconds,
+    p99Milliseconds,
+    clientMicroseconds,
+    refused,
+    lifeSeconds,
+  } = measured;
   const foreign = after.taken - before.taken - (allAfter - allBefore) - lifeSeconds;
   return {
     perSecond,
@@ -92,7 +100,7 @@ async function load(
     p99Milliseconds,
     clientMicroseconds,
     refused,
-    serverMicroseconds: Math.round((1e6 * (ownAfter - ownBefore)) / Math.max(1, answered)),
+    serverMicroseconds: Math.round((1e6 * (ownAfter - ownBefore)) / Math.max(1, responded)),
     foreignShare: foreign / (after.total - before.total),
   };
 }

@@ -23,16 +23,16 @@ export interface SingleNodeReport {
  * @param command the node executable
  */
 export async function measureSingleNode(seconds: number, command: string): Promise<SingleNodeReport> {
-  const place = { ...(await createNodeSetup()), command };
+  const location = { ...(await createNodeSetup()), command };
   const bare = await startBareServer();
   try {
-    const ready = await measureStartup(place);
-    const node = await spawnNode(place);
+    const ready = await measureStartup(location);
+    const node = await spawnNode(location);
     try {
       const { pid = 0 } = node.process;
       const atStart = await readRssMegabytes(pid);
-      await fillThroughApi(place.url);
-      const own = { generator: "load.ts", addresses: [place.url], pids: [pid] } as const;
+      await fillThroughApi(location.url);
+      const own = { generator: "load.ts", addresses: [location.url], pids: [pid] } as const;
       const sides: Scenario[] = [
         { ...own, name: "bare fastify", kind: "read", addresses: [bare.url], pids: [bare.pid] },
         { ...own, name: "write", kind: "write" },
@@ -55,15 +55,15 @@ export async function measureSingleNode(seconds: number, command: string): Promi
     }
   } finally {
     bare.stop();
-    await place.remove();
+    await location.remove();
   }
 }
 
 /** Returns the first startup time, which fills the caches, and the median of the later ones. */
-async function measureStartup(place: NodeSetup): Promise<{ first: number; later: number }> {
+async function measureStartup(location: NodeSetup): Promise<{ first: number; later: number }> {
   const times: number[] = [];
   for (let start = 0; start < 4; start += 1) {
-    const node = await spawnNode(place);
+    const node = await spawnNode(location);
     times.push(node.readyAfter);
     node.process.kill("SIGTERM");
     await node.ended;

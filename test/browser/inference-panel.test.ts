@@ -197,7 +197,7 @@ test("hides the panel for another system or if the routes are missing", async ()
   assert.ok(ready);
   const other = { ...responses, "/api/v1/ready": { ...ready, body: { ...(ready.body as object), system: "maif" } } };
   const without = Object.fromEntries(Object.entries(responses).filter(([path]) => !path.includes("/inference/")));
-  for (const [given, asked] of [
+  for (const [given, requested] of [
     [other, false],
     [without, true],
   ] as const) {
@@ -208,7 +208,7 @@ test("hides the panel for another system or if the routes are missing", async ()
     for (const id of ["inference", "trouble"]) assert.equal(await page.locator(`#${id}`).isVisible(), false);
     assert.equal(
       requests.some((url) => url.includes("/api/v1/inference/")),
-      asked,
+      requested,
     );
     await page.context().close();
   }

@@ -27,8 +27,8 @@ export interface StubNode extends AsyncDisposable {
 }
 
 /** Starts the stub on a free port. */
-export async function startStubNode(answers: StubResponses): Promise<StubNode> {
-  const stub = { answers };
+export async function startStubNode(responses: StubResponses): Promise<StubNode> {
+  const stub = { answers: responses };
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "/", "http://stub");
     const stubbed = stub.answers[pathname];

@@ -58,12 +58,12 @@ async function survives(url: string, outage: (wait: () => Promise<void>) => Prom
 }
 
 async function startSingleNode(t: TestContext) {
-  const place = await createNodeSetup({ tasks });
-  const running = { place, node: await spawnNode(place) };
+  const location = await createNodeSetup({ tasks });
+  const running = { place: location, node: await spawnNode(location) };
   t.after(async () => {
     running.node.process.kill("SIGKILL");
     await running.node.ended;
-    await place.remove();
+    await location.remove();
   });
   return running;
 }
@@ -79,8 +79,8 @@ test("claims survive a restart of a single node", async (t) => {
 });
 
 test("claims survive a paused process", async (t) => {
-  const { place, node } = await startSingleNode(t);
-  await survives(place.url, async (wait) => {
+  const { place: location, node } = await startSingleNode(t);
+  await survives(location.url, async (wait) => {
     assert.ok(node.process.pid);
     await freeze(node.process.pid);
     await wait();

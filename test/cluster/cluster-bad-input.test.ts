@@ -27,10 +27,10 @@ async function assertClusterUnaffected(nodes: RunningCluster, action: () => Prom
 
 /** Prepares an additional node that has one address of the cluster. */
 async function prepareNewNode(nodes: RunningCluster, changes: Readonly<Record<string, Record<string, unknown>>> = {}) {
-  const place = await nodes.cluster.addSetup();
+  const location = await nodes.cluster.addSetup();
   const { cluster = {}, ...more } = changes;
-  await place.write({ cluster: { peers: [], join_address: nodes.setup("node-1").url, ...cluster }, ...more });
-  return place;
+  await location.write({ cluster: { peers: [], join_address: nodes.setup("node-1").url, ...cluster }, ...more });
+  return location;
 }
 
 /** Admits a node with add-node. */
@@ -164,14 +164,14 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
   );
   await t.test("a wrong etcd version, and a missing etcd", () =>
     assertClusterUnaffected(nodes, async () => {
-      const place = await prepareNewNode(nodes);
-      const old = join(place.directory, "etcd-3.5.9");
+      const location = await prepareNewNode(nodes);
+      const old = join(location.directory, "etcd-3.5.9");
       await writeFile(old, "#!/bin/sh\necho 'etcd Version: 3.5.9'\n", { mode: 0o755 });
-      await assertExits(nodes, place, /phase cluster: etcd-wrong-version: .*etcd 3\.5\.9, not 3\.6/, {
+      await assertExits(nodes, location, /phase cluster: etcd-wrong-version: .*etcd 3\.5\.9, not 3\.6/, {
         QUORUMKIT_ETCD: old,
       });
-      const missing = join(place.directory, "nothing");
-      await assertExits(nodes, place, /phase cluster: etcd-missing: QUORUMKIT_ETCD: .*nothing/, {
+      const missing = join(location.directory, "nothing");
+      await assertExits(nodes, location, /phase cluster: etcd-missing: QUORUMKIT_ETCD: .*nothing/, {
         QUORUMKIT_ETCD: missing,
       });
     }),
@@ -179,15 +179,20 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
   await t.test("ports in use: etcd client, etcd peer and API", (t) =>
     assertClusterUnaffected(nodes, async () => {
       const port = await occupyPort(t);
-      const place = await prepareNewNode(nodes);
-      await admit(nodes, place);
+      const location = await prepareNewNode(nodes);
+      await admit(nodes, location);
       for (const option of ["client_port", "peer_port"]) {
-        await place.write({
+        await location.write({
           cluster: { peers: [], join_address: nodes.setup("node-1").url },
-          consensus: { engine: "etcd", client_port: place.ports.client, peer_port: place.ports.peer, [option]: port },
+          consensus: {
+            engine: "etcd",
+            client_port: location.ports.client,
+            peer_port: location.ports.peer,
+            [option]: port,
+          },
         });
         const pattern = `phase cluster: etcd-port-in-use: consensus\\.${option}: port ${port} is already in use.*Stop the process`;
-        await assertExits(nodes, place, new RegExp(pattern));
+        await assertExits(nodes, location, new RegExp(pattern));
       }
       const api = await prepareNewNode(nodes, { api: { port } });
       await assertExits(

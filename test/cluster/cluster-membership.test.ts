@@ -7,17 +7,20 @@ const initialMembers = ["node-1", "node-2", "node-3"];
 
 /** Adds and starts a node that has only one address of the cluster. */
 async function join(nodes: RunningCluster, through: string, more: Readonly<Record<string, unknown>> = {}) {
-  const place = await nodes.cluster.addSetup();
-  const address = `127.0.0.1:${place.ports.peer}`;
-  await nodes.expectOk(through, "/api/v1/cluster/add-node", { method: "POST", body: { node_id: place.id, address } });
-  await place.write({
+  const location = await nodes.cluster.addSetup();
+  const address = `127.0.0.1:${location.ports.peer}`;
+  await nodes.expectOk(through, "/api/v1/cluster/add-node", {
+    method: "POST",
+    body: { node_id: location.id, address },
+  });
+  await location.write({
     cluster: { peers: [], join_address: nodes.setup(through).url },
     p2p: { enabled: true },
     ...more,
   });
-  nodes.launch(place.id);
-  await nodes.ready([place.id]);
-  return place.id;
+  nodes.launch(location.id);
+  await nodes.ready([location.id]);
+  return location.id;
 }
 
 test("a fourth and a fifth node join with one address, vote and serve, with and without peer-to-peer, and leave", async (t) => {

@@ -15,8 +15,8 @@ const rounds = 3;
 /** One client for each entry: how long it pauses between writes, in milliseconds. */
 const pauses = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2, 2, 5, 5, 20, 100];
 
-async function start(t: TestContext, place: NodeSetup): Promise<SpawnedNode> {
-  const node = await spawnNode(place);
+async function start(t: TestContext, location: NodeSetup): Promise<SpawnedNode> {
+  const node = await spawnNode(location);
   t.after(() => {
     node.process.kill("SIGKILL");
     return node.ended;
@@ -71,17 +71,17 @@ async function storedKeys(url: string): Promise<Set<string>> {
 
 for (const protocol of ["http", "https"]) {
   test(`${protocol}: keep-alive clients see no reset on SIGTERM, and their writes survive the restart`, async (t) => {
-    const place = await createNodeSetup();
-    t.after(place.remove);
+    const location = await createNodeSetup();
+    t.after(location.remove);
     const [tlsPort] = await freePorts(1);
-    const { certFile, keyFile } = await writeTestCertificate(place.directory);
+    const { certFile, keyFile } = await writeTestCertificate(location.directory);
     const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
-    await place.write({ api: { tls, tls_port: tlsPort, plain_http: "serve" } });
+    await location.write({ api: { tls, tls_port: tlsPort, plain_http: "serve" } });
     const options = { keepAlive: true, maxSockets: 1, ca: await readFile(certFile) };
-    const url = protocol === "https" ? `https://127.0.0.1:${tlsPort}` : place.url;
+    const url = protocol === "https" ? `https://127.0.0.1:${tlsPort}` : location.url;
     const acknowledged: string[] = [];
     for (let round = 0; round < rounds; round += 1) {
-      const node = await start(t, place);
+      const node = await start(t, location);
       const writers = pauses.map((pause, client) => {
         const agent = protocol === "https" ? new https.Agent(options) : new http.Agent(options);
         return write(url, agent, `${round}-${client}`, pause, acknowledged);
@@ -93,9 +93,9 @@ for (const protocol of ["http", "https"]) {
       assert.deepEqual(new Set(await Promise.all(writers)), new Set(["Connection: close, then ECONNREFUSED"]));
       assert.equal(await node.ended, 0);
     }
-    await start(t, place);
+    await start(t, location);
     // No write is missing, and none was applied without its acknowledgement.
-    assert.deepEqual(await storedKeys(place.url), new Set(acknowledged));
+    assert.deepEqual(await storedKeys(location.url), new Set(acknowledged));
     t.diagnostic(`${acknowledged.length} acknowledged writes`);
   });
 }

@@ -20,22 +20,22 @@ async function request(url: string, method = "GET", body?: unknown) {
 }
 
 async function startSingleNode(t: TestContext) {
-  const place = await createNodeSetup(limit);
-  let node = await spawnNode(place);
+  const location = await createNodeSetup(limit);
+  let node = await spawnNode(location);
   const stop = async (): Promise<void> => {
     node.process.kill("SIGKILL");
     await node.ended;
   };
   t.after(async () => {
     await stop();
-    await place.remove();
+    await location.remove();
   });
   const restart = async () => {
     await stop();
-    node = await spawnNode(place);
+    node = await spawnNode(location);
     return node;
   };
-  return { place, restart };
+  return { place: location, restart };
 }
 
 /** Writes three times the limit, as fast as possible. */
@@ -103,8 +103,8 @@ test("with a longer consensus.request_timeout, a write outlasts a pause of etcd"
 });
 
 test("a full single node starts, lets workers finish its tasks, and accepts more once there is space", async (t) => {
-  const { place, restart } = await startSingleNode(t);
-  const { url } = place;
+  const { place: location, restart } = await startSingleNode(t);
+  const { url } = location;
   const submit = () => request(`${url}/api/tasks`, "POST", { type: "work", payload: {} });
   for (let count = 0; count < 10; count += 1) assert.equal((await submit()).status, 201);
   let keys = 0;
@@ -114,7 +114,7 @@ test("a full single node starts, lets workers finish its tasks, and accepts more
   const node = await restart();
   assert.match(String((await node.logged("the store is not accepting writes"))["reason"]), /storage\.max_size/);
   assert.match(String((await request(`${url}/api/v1/ready`)).body["reasons"]), /storage\.max_size/);
-  assert.match(await (await fetch(`${place.metricsUrl}/metrics`)).text(), /^coordinator_store_used_ratio\S* 1/m);
+  assert.match(await (await fetch(`${location.metricsUrl}/metrics`)).text(), /^coordinator_store_used_ratio\S* 1/m);
   // Concurrently, so that they share transactions.
   const workers = Array.from({ length: 10 }, async (_, index) => {
     const [rejected, claimed] = await Promise.all([
@@ -129,7 +129,7 @@ test("a full single node starts, lets workers finish its tasks, and accepts more
   });
   await Promise.all(workers);
 
-  await place.write({ storage: { max_size: "110MB" } });
+  await location.write({ storage: { max_size: "110MB" } });
   node.process.kill("SIGHUP");
   await node.logged("the store is accepting writes again");
   assert.equal((await submit()).status, 201);

@@ -135,13 +135,13 @@ describe("Docker's tools parse the files as intended", () => {
       files.flatMap((each) => each.files.map(({ content }) => content)),
     );
     const names = from.flatMap((content) => ("from" in content ? [content.from] : []));
-    const made = { nameKey: "a key", texts: Object.fromEntries(names.map((name) => [name, "made up"])) };
-    const compose = await readByCompose(writePlan("models", composeFile(plan, made)));
+    const created = { nameKey: "a key", texts: Object.fromEntries(names.map((name) => [name, "made up"])) };
+    const compose = await readByCompose(writePlan("models", composeFile(plan, created)));
     compare(compose, plan);
     assert.deepEqual(getReservations(compose, "models-1-ollama")["devices"], [
       { driver: "nvidia", count: 2, capabilities: ["gpu"] },
     ]);
-    const stack = await readByStack(writePlan("models", swarmStack(plan, made, requests)));
+    const stack = await readByStack(writePlan("models", swarmStack(plan, created, requests)));
     compare(stack, plan);
     assert.deepEqual(getReservations(stack, "models-1-ollama")["generic_resources"], [
       { discrete_resource_spec: { kind: "NVIDIA-GPU", value: "2" } },

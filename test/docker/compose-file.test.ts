@@ -88,8 +88,8 @@ describe("a cluster from its compose file", () => {
     try {
       await onDaemon("up", "--detach", "--wait", "--wait-timeout", "180");
       await until("all nodes are ready", 60_000, async () => {
-        const answers = await Promise.all(nodes.map((node) => node.ready()));
-        return answers.every(({ ready }) => ready) || undefined;
+        const responses = await Promise.all(nodes.map((node) => node.ready()));
+        return responses.every(({ ready }) => ready) || undefined;
       });
     } catch (error) {
       const shown = await onDaemon("ps", "--all");

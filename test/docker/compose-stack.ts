@@ -1,7 +1,7 @@
 /** One of this repository's stacks, on the test's Docker daemon and on dedicated ports. */
-import { layer } from "@quorumkit/schema";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { layer } from "@quorumkit/schema";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { parse } from "yaml";
 import { freePortBlock, freePorts } from "../support/ports.ts";
@@ -47,29 +47,29 @@ export class ComposeStack extends StackUnderTest {
     docker: Docker,
     project: Project,
     stack: Stack,
-    { ports, place, file }: { ports: Ports; place: StackNetwork; file: string },
+    { ports, place: location, file }: { ports: Ports; place: StackNetwork; file: string },
   ) {
     super(project, stack);
     this.docker = docker;
     this.ports = ports;
-    this.place = place;
+    this.place = location;
     this.#file = parse(file) as { config: { "quorumkit:cluster": Record<string, unknown> } };
   }
 
-  static async open(docker: Docker, place: StackNetwork = coordinators): Promise<ComposeStack> {
+  static async open(docker: Docker, location: StackNetwork = coordinators): Promise<ComposeStack> {
     const project = await createProject();
-    const file = await readFile(join(root, "stacks", `Pulumi.${place.name}.yaml`), "utf8");
-    const stack = await project.stack(place.name);
+    const file = await readFile(join(root, "stacks", `Pulumi.${location.name}.yaml`), "utf8");
+    const stack = await project.stack(location.name);
     const node = await freePortBlock(5, 1, 1);
     const [http = 0, prometheus = 0, alertmanager = 0, grafana = 0, webhook = 0] = await freePorts(5);
     const ports = { node, http, prometheus, alertmanager, grafana, webhook };
-    return new ComposeStack(docker, project, stack, { ports, place, file });
+    return new ComposeStack(docker, project, stack, { ports, place: location, file });
   }
 
   /** Writes the stack file with these changes. Lists and scalars are replaced, and maps are merged. */
   async write(changes: Changes = {}): Promise<void> {
-    const { ports, place } = this;
-    const { subnet, gateway } = place;
+    const { ports, place: location } = this;
+    const { subnet, gateway } = location;
     const overrides = {
       target: { compose: { docker_host: this.docker.host, node_port: ports.node, subnet } },
       // All of the test's clients share one address.
@@ -92,7 +92,7 @@ export class ComposeStack extends StackUnderTest {
       monitoring: { scrape_interval: "2s" },
     };
     const cluster = layer(layer(this.#file.config["quorumkit:cluster"], overrides), changes);
-    await this.project.write(place.name, { cluster });
+    await this.project.write(location.name, { cluster });
   }
 
   /** The load balancer's URL for clients. */

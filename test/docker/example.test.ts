@@ -21,12 +21,12 @@ after(() => docker.stop());
 
 test("containers: the cluster responds through its load balancer, and Prometheus and Grafana are running", async () => {
   const [http = 0, prometheus = 0, alertmanager = 0, grafana = 0] = await freePorts(4);
-  const places = [
+  const locations = [
     `target: { kind: "compose", compose: { dockerHost: "${docker.host}", nodePort: ${await freePortBlock(3, 1, 1)} } }`,
     `loadBalancer: { httpPort: ${http} }`,
     `observability: { prometheus: { port: ${prometheus} }, alertmanager: { port: ${alertmanager} }, grafana: { port: ${grafana} } }`,
   ];
-  await using example = await copyExample("containers", await packKit(), places.join(", "));
+  await using example = await copyExample("containers", await packKit(), locations.join(", "));
   const { pluginFolders } = await ensureTools({ needs: ["docker"] });
   example.project.env["PATH"] = [...pluginFolders, example.project.env["PATH"]].join(delimiter);
   const outputs = await example.up();

@@ -38,8 +38,8 @@ async function publishBalancer(resources: AsyncDisposableStack): Promise<string>
 }
 
 test("files pushed through the load balancer survive the loss of a member, and the removal of two", async (t) => {
-  const place = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
-  const compose = await ComposeStack.open(docker, place);
+  const location = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
+  const compose = await ComposeStack.open(docker, location);
   t.after(() => compose.remove());
   const { balancer } = compose;
   await timed(t, "three members", () => compose.up());
@@ -64,8 +64,8 @@ test("files pushed through the load balancer survive the loss of a member, and t
 });
 
 test("a rolling update replaces no second container until the first has its blocks", async (t) => {
-  const place = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
-  const compose = await ComposeStack.open(docker, place);
+  const location = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
+  const compose = await ComposeStack.open(docker, location);
   t.after(() => compose.remove());
   await compose.up();
   const file = await pushFile(compose.balancer, "test/rolled", 1_000);
@@ -96,8 +96,8 @@ test("a rolling update replaces no second container until the first has its bloc
 });
 
 test("quorum recovery from a member with a part of the blocks needs --accept-partial-data", async (t) => {
-  const place = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
-  const compose = await ComposeStack.open(docker, place);
+  const location = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
+  const compose = await ComposeStack.open(docker, location);
   t.after(() => compose.remove());
   await compose.up({ artifacts: { replication_factor: 2 } });
   // Among this many blocks, some are almost certainly not on the survivor.

@@ -1,7 +1,7 @@
 /** The ollamamax-compose stack on a real Docker daemon: Ollama next to each node, and chats through the load balancer. */
-import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { layer } from "@quorumkit/schema";
 import { buildImages, provideDocker } from "../support/docker.ts";
 import { imageKinds, provideImages } from "../support/images.ts";
 import {
@@ -12,7 +12,7 @@ import {
   fastModelOptions,
   assertSurvivesBackendLoss,
 } from "../support/model-cluster.ts";
-import { type Changes } from "../support/pulumi-project.ts";
+import type { Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
 
@@ -101,12 +101,12 @@ test("a changed limit replaces the model servers one at a time, but no node", as
   const nodes = await Promise.all(ids.map((id) => compose.startedAt(id)));
   const changed = { model_servers: { limits: { memory: "1100Mi" } } };
   assert.match(await compose.preview(layer(withoutMonitoring, changed)), /ollamamax-1-ollama/);
-  let asked = 0;
+  let requested = 0;
   const over = new AbortController();
   const asking = (async () => {
     while (!over.signal.aborted) {
       await chat(compose.balancer, "tiny");
-      asked += 1;
+      requested += 1;
     }
   })();
   try {
@@ -115,8 +115,8 @@ test("a changed limit replaces the model servers one at a time, but no node", as
     over.abort();
     await asking;
   }
-  t.diagnostic(`${asked} chats, all answered`);
-  assert.ok(asked > 0);
+  t.diagnostic(`${requested} chats, all answered`);
+  assert.ok(requested > 0);
   assert.deepEqual(await Promise.all(ids.map((id) => compose.startedAt(id))), nodes);
   const started = await Promise.all(servers.map((server) => compose.startedAt(server)));
   assert.deepEqual(

@@ -91,8 +91,8 @@ test("remote clients need a credential and TLS, and nodes see their real address
     const logs = await Promise.all(
       [1, 2, 3].map((number) => compose.docker.docker("logs", compose.container(`coordinator-${number}`))),
     );
-    const refusals = logs.join("\n").match(/\{.*"outcome":"unauthorized".*\}/g) ?? [];
-    return refusals.some((line) => line.includes(`"from":"${coordinators.gateway}"`)) ? true : undefined;
+    const rejections = logs.join("\n").match(/\{.*"outcome":"unauthorized".*\}/g) ?? [];
+    return rejections.some((line) => line.includes(`"from":"${coordinators.gateway}"`)) ? true : undefined;
   });
 });
 

@@ -63,8 +63,8 @@ async function waitForRecovery(): Promise<void> {
   await until("a write is taken", 60_000, async () => {
     const headers = { "content-type": "application/json" };
     const request = { method: "PUT", headers, body: JSON.stringify("here"), signal: AbortSignal.timeout(5_000) };
-    const answer = await fetch(`${compose.balancer}/api/v1/kv/kept`, request).catch(() => undefined);
-    return answer?.ok === true || undefined;
+    const response = await fetch(`${compose.balancer}/api/v1/kv/kept`, request).catch(() => undefined);
+    return response?.ok === true || undefined;
   });
   assert.equal(await readValue(compose.balancer, "kept"), "here");
 }

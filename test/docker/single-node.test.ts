@@ -180,7 +180,9 @@ test("the container has no privileges, a read-only root, and writes to its volum
   assert.ok(host.SecurityOpt.some((option) => /^no-new-privileges(:true)?$/.test(option)));
   assert.equal(host.Memory, 512 * 1024 * 1024);
   assert.equal(host.RestartPolicy.Name, "unless-stopped");
-  const writable = mounts.filter(({ RW: rw }) => rw).map(({ Type: type, Destination: place }) => `${type} ${place}`);
+  const writable = mounts
+    .filter(({ RW: rw }) => rw)
+    .map(({ Type: type, Destination: location }) => `${type} ${location}`);
   assert.deepEqual(writable.sort(), ["volume /var/lib/quorumkit", "volume /var/lib/quorumkit-backups"]);
 });
 
@@ -192,7 +194,7 @@ test("the kernel enforces these restrictions on the node", async () => {
   assert.match(status, /^CapBnd:\t0{16}$/m);
   assert.match(status, /^NoNewPrivs:\t1$/m);
   assert.match(status, /^Seccomp:\t2$/m);
-  for (const place of ["/usr", "/etc/quorumkit", "/opt/quorumkit", "/var/lib"]) {
+  for (const location of ["/usr", "/etc/quorumkit", "/opt/quorumkit", "/var/lib"]) {
     const { code, stderr } = await tryRun("docker", [
       "--host",
       docker.host,
@@ -201,10 +203,10 @@ test("the kernel enforces these restrictions on the node", async () => {
       "0",
       container,
       "touch",
-      `${place}/probe`,
+      `${location}/probe`,
     ]);
-    assert.notEqual(code, 0, place);
-    assert.match(stderr, /Read-only file system|Permission denied/, place);
+    assert.notEqual(code, 0, location);
+    assert.match(stderr, /Read-only file system|Permission denied/, location);
   }
 });
 

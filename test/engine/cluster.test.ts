@@ -146,8 +146,8 @@ async function maxUnreadyDuring(members: number, work: () => Promise<unknown>): 
   let over = false;
   const watch = async () => {
     while (!over) {
-      const answers = await Promise.all(addresses(members).map(readiness));
-      max = Math.max(max, answers.filter((answer) => answer?.ready !== true).length);
+      const responses = await Promise.all(addresses(members).map(readiness));
+      max = Math.max(max, responses.filter((response) => response?.ready !== true).length);
       await delay(50);
     }
   };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import {
-  chosenValues,
+  implicitDefaults,
   clusterSpecSchema,
   layer,
   listOptions,
@@ -15,9 +15,6 @@ import {
 import { unwrap as unwrapSchema } from "@quorumkit/schema/internal/kit/walk.ts";
 import { z } from "zod";
 import { createCluster, fixTarget } from "../../stacks/cluster.ts";
-import { captureRegistrations } from "./mocks.ts";
-import { readStackCluster } from "../support/stack-files.ts";
-import { root } from "../support/toolchain.ts";
 import { KubernetesCluster, type StackArgs } from "../../components/index.ts";
 import { argsFromWire } from "../../components/plan/args/wire.ts";
 import { listStacks } from "../../components/plan/stack-file/project.ts";
@@ -27,6 +24,9 @@ import { unwrap } from "../../components/provider/core/values.ts";
 import { testContext } from "../../components/provider/kubernetes/testing/fake-kubernetes.ts";
 import { getRecordedConfig } from "../../components/provider/node/inputs.ts";
 import { handlers } from "../../components/provider/registry.ts";
+import { readStackCluster } from "../support/stack-files.ts";
+import { root } from "../support/toolchain.ts";
+import { captureRegistrations } from "./mocks.ts";
 
 interface Resource {
   type: string;
@@ -109,7 +109,7 @@ for (const stack of listStacks(root)) {
       );
       for (const { path, schema } of listMigrateOptions(nodeConfigSchema)) {
         const option = wirePath(path);
-        const value = chooseOtherValue(schema, valueAt(config, path) ?? chosenValues[path.join(".")]?.(config));
+        const value = chooseOtherValue(schema, valueAt(config, path) ?? implicitDefaults[path.join(".")]?.(config));
         const base = path[0] === "multiRegion" ? { multi_region: { mode: "standby", region: "a", primary: "a" } } : {};
         const followsService = option === "node.address" && type.endsWith("MembersBefore") && !("elsewhere" in inputs);
         const grows: boolean =

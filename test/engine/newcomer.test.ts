@@ -64,9 +64,9 @@ interface Task {
 
 async function call(address: string, path: string, body?: unknown): Promise<unknown> {
   const post = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
-  const answer = await fetch(`${address}${path}`, body === undefined ? {} : post);
-  assert.ok(answer.ok, `${path}: ${answer.status}`);
-  return answer.json();
+  const response = await fetch(`${address}${path}`, body === undefined ? {} : post);
+  assert.ok(response.ok, `${path}: ${response.status}`);
+  return response.json();
 }
 
 test("a new user starts a node, keeps a task through kill -9, and stops the node", async () => {

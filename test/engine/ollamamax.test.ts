@@ -1,9 +1,9 @@
 /** The ollamamax-dev stack on the real Pulumi engine: three nodes and three Ollamas as local processes. */
-import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { layer } from "@quorumkit/schema";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { parse } from "yaml";
 import { findNodes, identify, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
@@ -40,7 +40,7 @@ before(async () => {
 after(() => project.remove());
 
 async function write(changes: Changes = {}): Promise<void> {
-  const places = {
+  const locations = {
     api: { port: base },
     monitoring: { metrics_port: base + 1 },
     p2p: { listen_addr: `/ip4/127.0.0.1/tcp/${base + 2}` },
@@ -49,7 +49,7 @@ async function write(changes: Changes = {}): Promise<void> {
     target: { local_cluster: { start_timeout: "90s" } },
     ...fastModelOptions,
   };
-  await project.write(name, { cluster: layer(layer(file.config["quorumkit:cluster"], places), changes) });
+  await project.write(name, { cluster: layer(layer(file.config["quorumkit:cluster"], locations), changes) });
 }
 
 function address(position = 0): string {

@@ -129,8 +129,8 @@ test("rotates the join token in the same way", async (t) => {
   for (const [index, id] of ids.entries()) {
     const question = { method: "GET", path: "/api/v1/cluster/members" } as const;
     const ask = async (token: string) => {
-      const asked = { id, address: address(index), limit: 10_000 };
-      return (await createSignedSender(name, token)(asked, question, new AbortController().signal)).status;
+      const requested = { id, address: address(index), limit: 10_000 };
+      return (await createSignedSender(name, token)(requested, question, new AbortController().signal)).status;
     };
     assert.equal(await ask(now), 200);
     assert.equal(await ask(old), 401);

@@ -37,8 +37,8 @@ test("up bootstraps a cluster, every write is readable on all nodes, a second up
   await project.write(name, { cluster });
   const stack = await project.stack(name);
 
-  const made = await stack.up({ color: "never" });
-  assert.deepEqual(made.outputs["addresses"]?.value, addresses);
+  const created = await stack.up({ color: "never" });
+  assert.deepEqual(created.outputs["addresses"]?.value, addresses);
   const running = await pids();
   assert.deepEqual(
     running.map((found) => found.length),
@@ -70,7 +70,7 @@ test("up bootstraps a cluster, every write is readable on all nodes, a second up
   assert.match(change.stdout, /\+ onChange: \{\n\s+\+ api\.body_limit: "rolling, restarts the node"/);
 
   const token = await readFile(nodeFile(ids[0] ?? "", "join-token"), "utf8");
-  const written = [made.stdout, made.stderr, again.stdout, await project.readBackend()].join("\n");
+  const written = [created.stdout, created.stderr, again.stdout, await project.readBackend()].join("\n");
   if (written.includes(token)) throw new Violation("Pulumi shows or stores the join token");
 
   await stack.destroy({ color: "never" });

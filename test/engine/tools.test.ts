@@ -46,8 +46,8 @@ test("etcd is installed when a member starts, not during a preview", async () =>
   assert.ok(!existsSync(record));
   await pulumi("up", "--yes", "--skip-preview");
   assert.equal(await readFile(record, "utf8"), `${etcd}\n`);
-  const answer = await fetch(`http://127.0.0.1:${port}/api/v1/ready`);
-  assert.equal(((await answer.json()) as { ready: boolean }).ready, true);
+  const response = await fetch(`http://127.0.0.1:${port}/api/v1/ready`);
+  assert.equal(((await response.json()) as { ready: boolean }).ready, true);
 });
 
 test("recover starts the member with that etcd, also after the loss of its data directory", async () => {

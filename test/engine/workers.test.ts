@@ -63,24 +63,24 @@ test("the worker processes tasks and finishes its current ones on SIGTERM", asyn
 });
 
 test("the worker keeps its task through an outage that is longer than the lease", async (t) => {
-  const place = await createNodeSetup({ tasks: { heartbeat_timeout: "6s" } });
-  let node = await spawnNode(place);
-  const file = join(place.directory, "worker.ts");
+  const location = await createNodeSetup({ tasks: { heartbeat_timeout: "6s" } });
+  let node = await spawnNode(location);
+  const file = join(location.directory, "worker.ts");
   await writeFile(file, block("ts"));
-  const worker = spawn(process.execPath, [file, place.url], { stdio: "ignore" });
+  const worker = spawn(process.execPath, [file, location.url], { stdio: "ignore" });
   t.after(async () => {
     worker.kill("SIGKILL");
     node.process.kill("SIGKILL");
     await node.ended;
-    await place.remove();
+    await location.remove();
   });
   const submission = { type: "report", payload: { month: 12 }, max_attempts: 1 };
-  const { id } = (await requestJson(`${place.url}/api/tasks`, { method: "POST", body: submission })).body as {
+  const { id } = (await requestJson(`${location.url}/api/tasks`, { method: "POST", body: submission })).body as {
     id: string;
   };
   const statusAfter = (before: string) =>
     until(`the task is no longer ${before}`, 10_000, async () => {
-      const { status, body } = await requestJson(`${place.url}/api/tasks/${id}`);
+      const { status, body } = await requestJson(`${location.url}/api/tasks/${id}`);
       const task = body as { status: string };
       return status === 200 && task.status !== before ? task.status : undefined;
     });
@@ -88,6 +88,6 @@ test("the worker keeps its task through an outage that is longer than the lease"
   node.process.kill("SIGTERM");
   await node.ended;
   await delay(7_000);
-  node = await spawnNode(place);
+  node = await spawnNode(location);
   assert.equal(await statusAfter("running"), "completed");
 });

@@ -103,21 +103,21 @@ class ReloadableNode {
   readonly node: SpawnedNode;
   readonly #text: string;
 
-  private constructor(place: NodeSetup, node: SpawnedNode, text: string) {
-    this.place = place;
+  private constructor(location: NodeSetup, node: SpawnedNode, text: string) {
+    this.place = location;
     this.node = node;
     this.#text = text;
   }
 
   static async start(t: Pick<TestContext, "after">): Promise<ReloadableNode> {
-    const place = await createNodeSetup({ fault_tolerance: start });
-    const node = await spawnNode(place);
+    const location = await createNodeSetup({ fault_tolerance: start });
+    const node = await spawnNode(location);
     t.after(async () => {
       node.process.kill("SIGTERM");
       await node.ended;
-      await place.remove();
+      await location.remove();
     });
-    return new ReloadableNode(place, node, await readFile(place.file, "utf8"));
+    return new ReloadableNode(location, node, await readFile(location.file, "utf8"));
   }
 
   async write(tree: Tree): Promise<void> {
@@ -266,9 +266,10 @@ test("rejects out-of-range and conflicting values with name and range, and chang
 
 test("disable and enable update the file, keep its comments, and toggle the same setting", async (t) => {
   const reloaded = await ReloadableNode.start(t);
-  const { place } = reloaded;
-  await writeFile(place.file, `# kept\n${await readFile(place.file, "utf8")}`);
-  const post = (name: string) => requestJson(`${place.url}/api/v1/config/fault-tolerance/${name}`, { method: "POST" });
+  const { place: location } = reloaded;
+  await writeFile(location.file, `# kept\n${await readFile(location.file, "utf8")}`);
+  const post = (name: string) =>
+    requestJson(`${location.url}/api/v1/config/fault-tolerance/${name}`, { method: "POST" });
   const enabled = async () => (await reloaded.get("/api/v1/metrics/fault-tolerance"))["enabled"];
   const off = await post("disable");
   assert.equal((off.body as Tree)["outcome"], "written", JSON.stringify(off.body));
@@ -277,7 +278,7 @@ test("disable and enable update the file, keep its comments, and toggle the same
     /^fault tolerance is disabled on \S+\. Other nodes are not affected/,
   );
   assert.equal(await enabled(), false);
-  assert.match(await readFile(place.file, "utf8"), /^# kept\n[^]*enabled: false/);
+  assert.match(await readFile(location.file, "utf8"), /^# kept\n[^]*enabled: false/);
   assert.equal(((await post("disable")).body as Tree)["outcome"], "unchanged");
   const on = await post("enable");
   assert.equal((on.body as Tree)["outcome"], "written");

@@ -5,11 +5,11 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { Random } from "../support/random.ts";
+import { folderFor } from "../support/temporary.ts";
 import { runClient, type ClientContext } from "./clients.ts";
 import { History, type Operation } from "./history.ts";
-import { Random } from "../support/random.ts";
 import { KeyPool } from "./workloads.ts";
-import { folderFor } from "../support/temporary.ts";
 
 type Reply = { status: number; body: unknown } | "hang up";
 
@@ -160,8 +160,8 @@ test("sends calls in the API's format and records the value that they compare", 
   assert.equal(created.request?.line, "PUT /api/v1/kv/k1?compare_revision=0");
   assert.equal("expected" in created.line, false);
   assert.equal((await recordOneCall(t, remove, done)).request?.line, "DELETE /api/v1/kv/k1");
-  const answer = { status: 200, body: { value: "v" } };
-  assert.equal((await recordOneCall(t, read, answer)).request?.line, "GET /api/v1/kv/k1?consistency=linearizable");
+  const response = { status: 200, body: { value: "v" } };
+  assert.equal((await recordOneCall(t, read, response)).request?.line, "GET /api/v1/kv/k1?consistency=linearizable");
 });
 
 test("stops the client on a response that no fault explains", async (t) => {

@@ -28,18 +28,18 @@ const transient = new Set(["503 overloaded", "503 no-quorum", "503 store-unavail
 function assertServes(phase: Phase | undefined, kind: (typeof requestKinds)[number]): void {
   for (const role of ["member", "gateway"] as const) {
     const where = `${phase?.name ?? ""}: ${kind} at a ${role}`;
-    const answers = Object.entries(phase?.answers[role][kind] ?? {});
-    const others = answers.filter(([expected]) => expected !== "200" && !transient.has(expected));
+    const responses = Object.entries(phase?.answers[role][kind] ?? {});
+    const others = responses.filter(([expected]) => expected !== "200" && !transient.has(expected));
     assert.deepEqual(others, [], where);
-    const count = answers.reduce((sum, [, times]) => sum + times, 0);
-    const served = answers.find(([expected]) => expected === "200")?.[1] ?? 0;
+    const count = responses.reduce((sum, [, times]) => sum + times, 0);
+    const served = responses.find(([expected]) => expected === "200")?.[1] ?? 0;
     assert.ok(count > 0 && served >= 0.75 * count, `${where}: ${served} of ${count}`);
   }
 }
 
 function assertOnlyResponse(phase: Phase | undefined, kind: (typeof requestKinds)[number], expected: string): void {
   for (const role of ["member", "gateway"] as const) {
-    const answers = Object.keys(phase?.answers[role][kind] ?? {});
-    assert.deepEqual(answers, [expected], `${phase?.name ?? ""}: ${kind} at a ${role}`);
+    const responses = Object.keys(phase?.answers[role][kind] ?? {});
+    assert.deepEqual(responses, [expected], `${phase?.name ?? ""}: ${kind} at a ${role}`);
   }
 }

@@ -5,9 +5,9 @@
  */
 import { requestJson } from "../support/json-request.ts";
 import { until } from "../support/until.ts";
+import type { Random } from "../support/random.ts";
 import { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";
-import type { Random } from "../support/random.ts";
 import { listEntries } from "./clients.ts";
 
 /** The requests sent to each live node. */
@@ -117,20 +117,20 @@ class Run {
   async runPhase(name: string): Promise<Phase> {
     const empty = (): Record<RequestKind, ResponseCounts> => ({ write: {}, "stale read": {}, "linearizable read": {} });
     const alive = { member: 0, gateway: 0 };
-    const answers = { member: empty(), gateway: empty() };
+    const responses = { member: empty(), gateway: empty() };
     await Promise.all(
       this.#alive.map(async (node) => {
         alive[node.role] += 1;
         for (let round = 0; round < rounds; round += 1) {
           for (const options of requestKinds) {
             const response = await this.#send(node, options);
-            const counts = answers[node.role][options];
+            const counts = responses[node.role][options];
             counts[response] = (counts[response] ?? 0) + 1;
           }
         }
       }),
     );
-    return { name, alive, answers };
+    return { name, alive, answers: responses };
   }
 
   #send(node: Member, kind: RequestKind): Promise<string> {
@@ -187,11 +187,11 @@ async function request(
 
 /** Returns one line per phase, node role and request kind. */
 export function describeFifteenNodes({ phases, acknowledged, lost, back, notes }: FifteenNodesResult): string[] {
-  const lines = phases.flatMap(({ name, alive, answers }) => [
+  const lines = phases.flatMap(({ name, alive, answers: responses }) => [
     `${name} (${alive.member} members and ${alive.gateway} gateways live)`,
     ...(["member", "gateway"] as const).flatMap((role) =>
       requestKinds.map((kind) => {
-        const counts = Object.entries(answers[role][kind]).map(([summary, count]) => `${summary}: ${count}`);
+        const counts = Object.entries(responses[role][kind]).map(([summary, count]) => `${summary}: ${count}`);
         return `  ${kind} at a ${role}: ${counts.join(", ")}`;
       }),
     ),

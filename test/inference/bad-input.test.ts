@@ -59,9 +59,9 @@ test("returns 400 and names the field for invalid JSON, wrong types or missing f
   ];
   for (const [path, body, names] of requests) {
     const response = await gateway.send(path, body);
-    const said = JSON.stringify(body);
-    assert.equal(response.status, 400, `${path} ${said}`);
-    assert.match(await errorText(path, response), names, `${path} ${said}`);
+    const output = JSON.stringify(body);
+    assert.equal(response.status, 400, `${path} ${output}`);
+    assert.match(await errorText(path, response), names, `${path} ${output}`);
   }
   assert.equal(countGenerations(gateway), 0);
 });

@@ -24,12 +24,12 @@ test("forwards a request for another node's model byte for byte, and propagates 
   }
   for (const { path, body } of bothApis) {
     for (const stream of [true, false]) {
-      const asked = { ...body, model: "three:1b", stream };
-      const through = await client.send(path, asked);
+      const requested = { ...body, model: "three:1b", stream };
+      const through = await client.send(path, requested);
       assert.equal(through.status, 200, through.ok ? "" : await through.clone().text());
       assert.equal(through.headers.get("x-quorumkit-node"), "node-3");
       assert.equal(through.headers.get("x-quorumkit-backend"), "node-3/local");
-      const direct = await fetch(`${mock.url}${path}`, { method: "POST", body: JSON.stringify(asked) });
+      const direct = await fetch(`${mock.url}${path}`, { method: "POST", body: JSON.stringify(requested) });
       assert.equal(await through.text(), await direct.text());
     }
   }
@@ -42,10 +42,10 @@ test("forwards a request for another node's model byte for byte, and propagates 
   // A client disconnect at node-1 cancels the work on node-3's backend.
   mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
   const abort = new AbortController();
-  const asked = client.send("/api/chat", { ...bothApis[0].body, model: "three:1b" }, { signal: abort.signal });
+  const requested = client.send("/api/chat", { ...bothApis[0].body, model: "three:1b" }, { signal: abort.signal });
   const { hung, cancelled } = mock.recorder.counts;
   await mock.recorder.waitFor("it hangs", (counts) => counts.hung === hung + 1);
-  assert.match(await readFirstChunk(await asked), / t0/);
+  assert.match(await readFirstChunk(await requested), / t0/);
   abort.abort();
   await mock.recorder.waitFor("it is cancelled", (counts) => counts.cancelled === cancelled + 1);
 

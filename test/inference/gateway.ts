@@ -173,15 +173,15 @@ export class Gateway extends GatewayClient {
       ...options.more,
       inference: { backends, ...options.inference },
     };
-    const place = await createNodeSetup({ system: "ollamamax", ...sections });
-    const node = await spawnNode(place);
+    const location = await createNodeSetup({ system: "ollamamax", ...sections });
+    const node = await spawnNode(location);
     t.after(async () => {
       node.process.kill("SIGKILL");
       await node.ended;
       await Promise.all([...mocks.values()].map((mock) => mock.refuse()));
-      await place.remove();
+      await location.remove();
     });
-    const gateway = new Gateway({ place, node, mocks, sections }, options.key);
+    const gateway = new Gateway({ place: location, node, mocks, sections }, options.key);
     await until("every backend is healthy", stateTimeout, async () => {
       const found = await gateway.backends();
       return (found.length === backends.length && found.every(({ healthy }) => healthy)) || undefined;

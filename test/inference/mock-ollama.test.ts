@@ -142,6 +142,6 @@ test("runs as a separate process that is driven through its control API", async 
   await mock.refuse();
   await assert.rejects(fetch(mock.url));
   await mock.accept();
-  const { generating, answered, errors } = await mock.counts();
-  assert.deepEqual({ generating, answered, errors }, { generating: 2, answered: 1, errors: 1 });
+  const { generating, answered: responded, errors } = await mock.counts();
+  assert.deepEqual({ generating, answered: responded, errors }, { generating: 2, answered: 1, errors: 1 });
 });

@@ -56,9 +56,9 @@ test("replicates a new model to the other node as blocks, and a newer version to
   await provideTinyModel(first.ollama.url, "tiny");
   await first.fleet.refresh("local");
   await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
-  const [made, copied] = await Promise.all([first, second].map(({ ollama }) => fetchTag(ollama.url, "tiny:latest")));
-  assert.equal(copied?.digest, made?.digest);
-  const younger = Date.parse(copied?.modified_at ?? "") - Date.parse(made?.modified_at ?? "");
+  const [created, copied] = await Promise.all([first, second].map(({ ollama }) => fetchTag(ollama.url, "tiny:latest")));
+  assert.equal(copied?.digest, created?.digest);
+  const younger = Date.parse(copied?.modified_at ?? "") - Date.parse(created?.modified_at ?? "");
   assert.ok(younger <= 0 && younger >= -2, `the copy is ${younger} ms younger`);
   assert.ok((await generate(second.ollama.url, "tiny")) > 0);
   const text = await second.metrics.text();
@@ -69,7 +69,7 @@ test("replicates a new model to the other node as blocks, and a newer version to
   await provideTinyModel(first.ollama.url, "tiny", { seed: 8 });
   await first.fleet.refresh("local");
   const newer = await fetchTag(first.ollama.url, "tiny:latest");
-  assert.notEqual(newer?.digest, made?.digest);
+  assert.notEqual(newer?.digest, created?.digest);
   await until("the newer version on the other", timeout, async () =>
     (await fetchTag(second.ollama.url, "tiny:latest"))?.digest === newer?.digest ? true : undefined,
   );
@@ -90,9 +90,9 @@ test("rejects a corrupted block, and completes the copy once the block is repair
   );
   const [weights] = sizes.sort((left, right) => right.data.length - left.data.length);
   assert.ok(weights !== undefined);
-  const damaged = Buffer.from(weights.data);
-  damaged.writeUInt8(damaged.readUInt8(100_000) ^ 1, 100_000);
-  await writeFile(join(blobs, weights.name), damaged);
+  const corrupted = Buffer.from(weights.data);
+  corrupted.writeUInt8(corrupted.readUInt8(100_000) ^ 1, 100_000);
+  await writeFile(join(blobs, weights.name), corrupted);
   await first.fleet.refresh("local");
   await second.start();
   const failed = await until("a refusal", timeout, () =>

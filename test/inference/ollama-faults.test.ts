@@ -63,13 +63,13 @@ function assertOnlyStartedStreamsFailed(
   killed: number,
 ): void {
   t.diagnostic(`${what}: ${tally(results)}`);
-  const after = results.filter(({ asked }) => asked > killed);
+  const after = results.filter(({ asked: requested }) => requested > killed);
   t.diagnostic(`${what}: asked after the kill: ${tally(after)}`);
   const wrong = results.filter(({ how }) => how === "refused" || how === "broken");
   assert.deepEqual(wrong, []);
   const cut = results.filter(({ how }) => how === "error-record");
   assert.ok(
-    cut.every(({ asked, began }) => began && asked < killed),
+    cut.every(({ asked: requested, began }) => began && requested < killed),
     JSON.stringify(cut),
   );
   assert.ok(cut.length <= clients, `${cut.length} streams were cut, and only ${clients} were under way`);

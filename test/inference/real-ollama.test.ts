@@ -195,9 +195,9 @@ test("the ollama CLI creates, lists, runs and removes models, and uploads do not
   const upload = request(`${gateway.url}/api/blobs/sha256:${createHash("sha256").update(blob).digest("hex")}`, {
     method: "POST",
   });
-  const answered = once(upload, "response") as Promise<[IncomingMessage]>;
+  const responded = once(upload, "response") as Promise<[IncomingMessage]>;
   upload.write(blob.subarray(0, 500));
   await delay(4_000);
   upload.end(blob.subarray(500));
-  assert.equal((await answered)[0].resume().statusCode, 201);
+  assert.equal((await responded)[0].resume().statusCode, 201);
 });

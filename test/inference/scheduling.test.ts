@@ -27,14 +27,14 @@ test("relays requests, streams and non-streaming responses unchanged", async (t)
   const mock = gateway.mock("a");
   for (const { path, body } of bothApis) {
     for (const stream of [true, false]) {
-      const asked = { ...body, stream, unknown_to_the_gateway: { kept: [1, 2, 3] } };
-      const through = await gateway.send(path, asked);
+      const requested = { ...body, stream, unknown_to_the_gateway: { kept: [1, 2, 3] } };
+      const through = await gateway.send(path, requested);
       const got = mock.recorder.bodies().at(-1);
-      const direct = await fetch(`${mock.url}${path}`, { method: "POST", body: JSON.stringify(asked) });
+      const direct = await fetch(`${mock.url}${path}`, { method: "POST", body: JSON.stringify(requested) });
       assert.equal(await through.text(), await direct.text());
       assert.equal(through.headers.get("content-type"), direct.headers.get("content-type"));
       const counted = stream && path.startsWith("/v1/") ? { stream_options: { include_usage: true } } : {};
-      assert.deepEqual(got, { ...asked, ...counted });
+      assert.deepEqual(got, { ...requested, ...counted });
     }
   }
 });

@@ -85,7 +85,7 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     startMockProcess({ ...behaviour, seed: 1 }),
     startMockProcess({ ...behaviour, seed: 2 }),
   ]);
-  const place = await createNodeSetup({
+  const location = await createNodeSetup({
     system: "ollamamax",
     fault_tolerance: { redundancy: { enabled: false } },
     inference: {
@@ -94,7 +94,7 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     },
   });
   try {
-    const node = await spawnNode(place);
+    const node = await spawnNode(location);
     let ended: number | string | undefined;
     void node.ended.then((code) => {
       ended = code;
@@ -103,11 +103,11 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
       await until(
         "the node answers",
         30_000,
-        async () => (await sendRequest(place.url, "whole", 0)) === "200" || undefined,
+        async () => (await sendRequest(location.url, "whole", 0)) === "200" || undefined,
       );
       const { pid = 0 } = node.process;
-      const traffic = sendTraffic(place.url, seconds, rate);
-      const samples = await takeSamples({ pid, metricsUrl: place.metricsUrl, seconds });
+      const traffic = sendTraffic(location.url, seconds, rate);
+      const samples = await takeSamples({ pid, metricsUrl: location.metricsUrl, seconds });
       const outcomes = await traffic;
       if (ended !== undefined) throw new Error(`the node ended with ${ended}: ${node.errors()}`);
       return buildReport({ seconds, rate, endings: outcomes, samples, left: await countOrphanedRequests(mocks) });
@@ -117,7 +117,7 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     }
   } finally {
     await Promise.all(mocks.map((mock) => mock.kill()));
-    await place.remove();
+    await location.remove();
   }
 }
 

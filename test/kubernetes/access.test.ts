@@ -33,9 +33,9 @@ async function status(path: string, headers: Record<string, string> = {}): Promi
   const servername = `${clusterName}-public.${clusterName}.svc`;
   const ca = await output("caCertificate");
   return new Promise((resolve, reject) => {
-    const sent = request({ host, port: 443, servername, ca, path, headers, agent: false }, (answer) => {
-      answer.resume().once("end", () => {
-        resolve(answer.statusCode ?? 0);
+    const sent = request({ host, port: 443, servername, ca, path, headers, agent: false }, (response) => {
+      response.resume().once("end", () => {
+        resolve(response.statusCode ?? 0);
       });
     });
     sent.once("error", reject).end();

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
+import { crdProjects } from "../../toolchain/testing/kubernetes.mjs";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { podImage } from "../support/kubernetes/containerd.ts";
-import { crdProjects } from "../../toolchain/testing/kubernetes.mjs";
 import { until } from "../support/until.ts";
 
 /** Timeout for cluster operations, in ms. */
@@ -148,10 +148,10 @@ test("this host reaches a LoadBalancer address, even if only the pod's Kubernete
   const addresses = await Promise.all(["web", "web-local"].map(waitForAddress));
   assert.notEqual(addresses[0], addresses[1]);
   assert.match(await get(`http://${addresses[0]}`), /^web-\d\n$/);
-  const answers = await until("the machine of web-1 is led to", limit, () =>
+  const responses = await until("the machine of web-1 is led to", limit, () =>
     Promise.all(Array.from({ length: 6 }, () => get(`http://${addresses[1]}:81`))),
   );
-  assert.deepEqual(new Set(answers), new Set(["web-1\n"]));
+  assert.deepEqual(new Set(responses), new Set(["web-1\n"]));
 });
 
 test("pods reach this host", async (t) => {

@@ -52,11 +52,11 @@ export class KubernetesStack extends StackUnderTest {
     kubernetes: Kubernetes,
     project: Project,
     stack: Stack,
-    { place, file, changes }: { place: StackTarget; file: Changes; changes: Changes },
+    { place: location, file, changes }: { place: StackTarget; file: Changes; changes: Changes },
   ) {
     super(project, stack);
     this.kubernetes = kubernetes;
-    this.place = place;
+    this.place = location;
     this.#changes = changes;
     const config = new KubeConfig();
     config.loadFromFile(kubernetes.kubeconfig);
@@ -68,13 +68,13 @@ export class KubernetesStack extends StackUnderTest {
   static async open(
     kubernetes: Kubernetes,
     changes: Changes = {},
-    place: StackTarget = coordinators,
+    location: StackTarget = coordinators,
     access: Changes = openAccess,
   ): Promise<KubernetesStack> {
     const project = await createProject();
-    const file = readStackCluster(place.stack, place);
-    return new KubernetesStack(kubernetes, project, await project.stack(place.stack), {
-      place,
+    const file = readStackCluster(location.stack, location);
+    return new KubernetesStack(kubernetes, project, await project.stack(location.stack), {
+      place: location,
       file,
       changes: layer(access, changes),
     });

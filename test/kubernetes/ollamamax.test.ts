@@ -1,7 +1,7 @@
 /** The ollamamax-kubernetes stack on real Kubernetes: Ollama in each member's pod, and chats through the Service. */
-import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { layer } from "@quorumkit/schema";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { preloadedImages } from "../support/kubernetes/image-store.ts";
 import {
@@ -12,12 +12,12 @@ import {
   fastModelOptions,
   assertSurvivesBackendLoss,
 } from "../support/model-cluster.ts";
-import { type Changes } from "../support/pulumi-project.ts";
+import type { Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 
-const place = { stack: "ollamamax-kubernetes", cluster: "ollamamax" } as const;
-const ids = [1, 2, 3].map((number) => `${place.cluster}-${number}`);
+const location = { stack: "ollamamax-kubernetes", cluster: "ollamamax" } as const;
+const ids = [1, 2, 3].map((number) => `${location.cluster}-${number}`);
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
@@ -38,7 +38,7 @@ const up = (changes: Changes = {}) => stack.up(layer(small, changes));
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 3, images: [...preloadedImages, "ollama"] });
   resources.defer(() => kubernetes.stop());
-  stack = await KubernetesStack.open(kubernetes, {}, place);
+  stack = await KubernetesStack.open(kubernetes, {}, location);
   resources.defer(() => stack.remove());
 });
 
@@ -94,7 +94,7 @@ test("a model server is terminated: every chat succeeds, and the pod restarts it
 });
 
 test("a model server is reachable only from its own node", async () => {
-  const url = `http://${ids[0] ?? ""}.${place.cluster}-nodes:11434/api/version`;
+  const url = `http://${ids[0] ?? ""}.${location.cluster}-nodes:11434/api/version`;
   const program = `fetch(${JSON.stringify(url)},{signal:AbortSignal.timeout(5000)}).then(()=>process.exit(1),()=>process.exit(0))`;
   await stack.kubectl("exec", ids[1] ?? "", "--container", "node", "--", "node", "-e", program);
 });
@@ -110,6 +110,6 @@ test("destroy keeps the models, and the next update reuses them", async (t) => {
   await timed(t, "destroy of everything", () => stack.stack.destroy({ color: "never" }));
   await until("the namespace is gone", 150_000, async () => {
     const namespaces = await kubernetes.kubectl("get", "namespaces", "--output", "name");
-    return namespaces.includes(`/${place.cluster}\n`) ? undefined : true;
+    return namespaces.includes(`/${location.cluster}\n`) ? undefined : true;
   });
 });

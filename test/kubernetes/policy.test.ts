@@ -167,8 +167,8 @@ async function productionObjects(): Promise<PlannedObject[]> {
   const { value: plan, errors } = planKubernetes({ ...cluster, regions: {}, backup }, undefined, overrides);
   assert.deepEqual(errors, []);
   assert.ok(plan);
-  const { drawn } = getRequiredMaterials(plan);
+  const { secretNames } = getRequiredMaterials(plan);
   const certificates = certificateSubjects(plan).flatMap(({ id }) => [`certificate/${id}`, `certificate-key/${id}`]);
-  const names = [...drawn, "certificate-authority", ...certificates];
+  const names = [...secretNames, "certificate-authority", ...certificates];
   return resolveObjects(plan, Object.fromEntries(names.map((name) => [name, `made up for ${name}`])));
 }

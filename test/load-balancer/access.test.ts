@@ -143,11 +143,11 @@ test("connections are limited per address", async (t) => {
       sendJson(response, 200, {});
     });
   };
-  const asked = [fetch(`${url}/a`), fetch(`${url}/b`)];
+  const requested = [fetch(`${url}/a`), fetch(`${url}/b`)];
   await until("both are with the node", 5_000, () => Promise.resolve(waiting.length === 2 ? true : undefined));
   assert.equal((await expectProblem(await fetch(`${url}/c`)))["code"], "too-many-requests");
   for (const reply of waiting) reply();
-  for (const reply of await Promise.all(asked)) assert.equal(reply.status, 200);
+  for (const reply of await Promise.all(requested)) assert.equal(reply.status, 200);
 });
 
 test("admin paths are restricted by network and by password", async (t) => {

@@ -27,7 +27,7 @@ function keepRequesting(url: string, method: string, stop: AbortSignal, headers:
       const begin = performance.now();
       const body = method === "GET" ? {} : { body: traffic.requests };
       const failure = await requestJson(url, { method, headers, agent, timeout: 20_000, ...body }).then(
-        ({ status, body: answer }) => (status === 200 ? undefined : `${status} ${JSON.stringify(answer)}`),
+        ({ status, body: response }) => (status === 200 ? undefined : `${status} ${JSON.stringify(response)}`),
         (error: unknown) => String(error),
       );
       const milliseconds = performance.now() - begin;

@@ -81,24 +81,28 @@ function cases(certificate: TestCertificate, cache: string): fc.Arbitrary<Case> 
 async function createLayout(t: TestContext): Promise<{ directory: string; place: Partial<BalancerLayout> }> {
   const directory = await createTempDirectory(t);
   await mkdir(join(directory, "temporary"));
-  const place = { runDirectory: directory, temporaryDirectory: join(directory, "temporary"), accessLog: "/dev/null" };
-  return { directory, place };
+  const location = {
+    runDirectory: directory,
+    temporaryDirectory: join(directory, "temporary"),
+    accessLog: "/dev/null",
+  };
+  return { directory, place: location };
 }
 
 /** Writes all files of a spec as the container and the balancer have them, and validates them with nginx. */
 async function check(
   spec: ClusterSpec,
-  { directory, place }: Awaited<ReturnType<typeof createLayout>>,
+  { directory, place: location }: Awaited<ReturnType<typeof createLayout>>,
   { ready = [], leader = null, secure = false }: Partial<Case>,
 ): Promise<void> {
   const own = nodes.map((node) => ({ ...node, secure }));
   const configFile = join(directory, "balancer.yaml");
-  await writeFile(configFile, balancerConfig(spec, own, place));
+  await writeFile(configFile, balancerConfig(spec, own, location));
   const config = await readBalancerConfig(configFile);
   const chosen = config.nodes.filter(({ id }) => ready.includes(id)).map((node) => ({ ...node, address: "127.0.0.1" }));
   const upstreams = renderUpstreams({ ready: chosen, leader: ready.includes(leader ?? "") ? leader : null }, config);
   await writeFile(join(directory, "upstreams.conf"), upstreams);
-  await writeFile(join(directory, "nginx.conf"), nginxConfig(spec, own, place));
+  await writeFile(join(directory, "nginx.conf"), nginxConfig(spec, own, location));
   const args = ["-e", "stderr", "-p", directory, "-c", join(directory, "nginx.conf"), "-t", "-q"];
   const { stderr } = await run("nginx", args);
   // The load balancer's container may have a higher open file limit than this host allows.

@@ -106,13 +106,13 @@ test("streams a blob of any size, and applies the inference limit to other bodie
 });
 
 test("a node receives the start of a blob before the client has sent its end", async (t) => {
-  const begun = Promise.withResolvers<undefined>();
+  const started = Promise.withResolvers<undefined>();
   const server = createServer((incoming, response) => {
     if (incoming.url === "/api/v1/ready") sendJson(response, 200, { ready: true, node_id: "node-1", reasons: [] });
     else if (incoming.url === "/api/v1/cluster/leader") sendJson(response, 200, { leader: "node-1", term: 1 });
     else {
       incoming.once("data", () => {
-        begun.resolve(undefined);
+        started.resolve(undefined);
       });
       incoming.on("end", () => response.end());
     }
@@ -130,11 +130,11 @@ test("a node receives the start of a blob before the client has sent its end", a
     (await balanced.metric('load_balancer_backend_ready{node_id="node-1"}')) === 1 ? true : undefined,
   );
   const upload = request(`${balanced.url}/api/blobs/sha256:01`, { method: "POST" });
-  const answered = once(upload, "response") as Promise<[IncomingMessage]>;
+  const responded = once(upload, "response") as Promise<[IncomingMessage]>;
   upload.write(new Uint8Array(256 * 1024));
-  await begun.promise;
+  await started.promise;
   upload.end();
-  const [reply] = await answered;
+  const [reply] = await responded;
   assert.equal(reply.statusCode, 200);
   reply.resume();
 });

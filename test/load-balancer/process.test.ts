@@ -41,7 +41,7 @@ test("exits with 78 and the reason if the config is invalid", async (t) => {
     ],
     ["nginx.conf", () => undefined, /nginx\.conf: nginx rejected the config: unknown directive "nonsense"/],
   ];
-  for (const [name, edit, said] of edits) {
+  for (const [name, edit, output] of edits) {
     const balanced = await launchBalancer(t, { backends: [node.backend] }, async (directory) => {
       const path = join(directory, name);
       const text = await readFile(path, "utf8");
@@ -51,7 +51,7 @@ test("exits with 78 and the reason if the config is invalid", async (t) => {
       return writeFile(path, stringify(config));
     });
     assert.equal(await balanced.ended, 78, balanced.errors());
-    assert.match(balanced.errors(), said);
+    assert.match(balanced.errors(), output);
   }
 });
 
@@ -153,7 +153,7 @@ test("SIGTERM finishes in-flight requests, and exits with 0", async (t) => {
       });
     };
   }
-  const answer = fetch(`${balanced.url}/slow`);
+  const response = fetch(`${balanced.url}/slow`);
   await until("the request is with a node", 5_000, () => Promise.resolve(waiting.length > 0 ? true : undefined));
   balanced.process.kill("SIGTERM");
   await until("nobody new is let in", 5_000, () =>
@@ -163,7 +163,7 @@ test("SIGTERM finishes in-flight requests, and exits with 0", async (t) => {
     ),
   );
   for (const finish of waiting) finish();
-  assert.deepEqual(await (await answer).json(), { finished: true });
+  assert.deepEqual(await (await response).json(), { finished: true });
   assert.equal(await balanced.ended, 0);
 });
 

@@ -27,8 +27,9 @@ async function start(t: TestContext, handle: (response: ServerResponse) => void,
       handle(response);
     };
   }
-  const asked = (path: string) => nodes.flatMap(({ received }) => received).filter(({ url }) => url === path).length;
-  return { ...balanced, asked };
+  const requested = (path: string) =>
+    nodes.flatMap(({ received }) => received).filter(({ url }) => url === path).length;
+  return { ...balanced, asked: requested };
 }
 
 test("region checks bypass every limit, and a 503 comes from the node itself", async (t) => {
@@ -36,7 +37,7 @@ test("region checks bypass every limit, and a 503 comes from the node itself", a
     access: { admin_networks: ["192.0.2.0/24"] },
     rate_limits: { api: { requests_per_second: 1, burst: 0 } },
   };
-  const { url, asked } = await start(
+  const { url, asked: requested } = await start(
     t,
     (response) => {
       sendJson(response, 503, { primary: false });
@@ -45,38 +46,42 @@ test("region checks bypass every limit, and a 503 comes from the node itself", a
   );
   for (const path of Object.values(regionChecks)) {
     for (let count = 0; count < 10; count += 1) {
-      const answer = await fetch(`${url}${path}`);
-      assert.deepEqual([answer.status, await answer.json()], [503, { primary: false }]);
+      const response = await fetch(`${url}${path}`);
+      assert.deepEqual([response.status, await response.json()], [503, { primary: false }]);
     }
-    assert.equal(asked(path), 10);
+    assert.equal(requested(path), 10);
   }
 });
 
 test("a switchover is streamed line by line, and never retried", async (t) => {
   let held: ServerResponse | undefined;
-  const { url, asked } = await start(t, (response) => {
+  const { url, asked: requested } = await start(t, (response) => {
     if (held !== undefined) response.destroy();
     else (held = response).write('{"step":1}\n');
   });
-  const answer = await fetch(`${url}/api/v1/regions/switch`, { method: "POST" });
-  const first = await answer.body?.pipeThrough(new TextDecoderStream()).getReader().read();
+  const response = await fetch(`${url}/api/v1/regions/switch`, { method: "POST" });
+  const first = await response.body?.pipeThrough(new TextDecoderStream()).getReader().read();
   assert.equal(first?.value, '{"step":1}\n');
   held?.end();
   assert.equal((await fetch(`${url}/api/v1/regions/set-aside`, { method: "DELETE" })).status, 502);
-  assert.equal(asked("/api/v1/regions/set-aside"), 1);
+  assert.equal(requested("/api/v1/regions/set-aside"), 1);
 });
 
 test("a 421 reaches the client unchanged, and its connection closes within 30 s", async (t) => {
-  const { url, asked, directory } = await start(t, (response) => {
+  const {
+    url,
+    asked: requested,
+    directory,
+  } = await start(t, (response) => {
     sendJson(response, 421, { code: "not-primary" });
   });
   // fetch would retry automatically.
-  const answer = await sendRaw(
+  const response = await sendRaw(
     url,
     "DELETE /api/v1/kv/a HTTP/1.1\r\nHost: west.example.com\r\nConnection: close\r\n\r\n",
   );
-  assert.match(answer, /^HTTP\/1\.1 421 .*\{"code":"not-primary"\}/s);
-  assert.equal(asked("/api/v1/kv/a"), 1);
+  assert.match(response, /^HTTP\/1\.1 421 .*\{"code":"not-primary"\}/s);
+  assert.equal(requested("/api/v1/kv/a"), 1);
   assert.match(await readFile(join(directory, "nginx.conf"), "utf8"), /^ +keepalive_time 30s;$/m);
 });
 

@@ -177,14 +177,14 @@ test("consistent hashing keeps a key on one node, and weights distribute request
     backends,
     loadBalancer: { ...singleCheck, strategy: "consistent_hash", hash_key: "path" },
   });
-  const places = new Set<string>();
+  const locations = new Set<string>();
   for (let key = 0; key < 30; key += 1) {
     const path = `${hashed.url}/api/v1/kv/${key}`;
     const node = await respondingNode(path);
-    places.add(node);
+    locations.add(node);
     assert.equal(await respondingNode(`${path}?consistency=stale`), node);
   }
-  assert.equal(places.size, 3);
+  assert.equal(locations.size, 3);
   await nodes[2]?.close();
   for (let key = 0; key < 10; key += 1) assert.equal((await fetch(`${hashed.url}/api/v1/kv/${key}`)).status, 200);
   const weighted = await startBalancer(t, {

@@ -20,11 +20,11 @@ function requestUi(
 ): Promise<{ status: number; text: string; challenge: string | undefined }> {
   const headers = credentials === undefined ? {} : { authorization: `Basic ${btoa(credentials)}` };
   return new Promise((resolve, reject) => {
-    get({ host: "127.0.0.1", port, path: "/graph?g0.expr=up", headers, rejectUnauthorized: false }, (answer) => {
+    get({ host: "127.0.0.1", port, path: "/graph?g0.expr=up", headers, rejectUnauthorized: false }, (response) => {
       let text = "";
-      answer.on("data", (chunk: Buffer) => (text += chunk.toString()));
-      answer.on("end", () => {
-        resolve({ status: answer.statusCode ?? 0, text, challenge: answer.headers["www-authenticate"] });
+      response.on("data", (chunk: Buffer) => (text += chunk.toString()));
+      response.on("end", () => {
+        resolve({ status: response.statusCode ?? 0, text, challenge: response.headers["www-authenticate"] });
       });
     }).once("error", reject);
   });
@@ -65,8 +65,8 @@ test("behind a trusted proxy, uses the client address that the proxy reports, no
   const start = async (trusted: string[]) => {
     const loadBalancer = { ...calm, trusted_proxies: trusted };
     const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer });
-    const answer = await fetch(`${url}/a`, { headers: { "x-forwarded-for": "192.0.2.1, 203.0.113.9, 10.0.0.7" } });
-    return (await readEcho(answer)).headers["x-forwarded-for"];
+    const response = await fetch(`${url}/a`, { headers: { "x-forwarded-for": "192.0.2.1, 203.0.113.9, 10.0.0.7" } });
+    return (await readEcho(response)).headers["x-forwarded-for"];
   };
   assert.equal(await start(["127.0.0.1/32", "10.0.0.0/8"]), "203.0.113.9");
   assert.equal(await start([]), "127.0.0.1");

@@ -5,16 +5,16 @@
 import { parseArgs } from "node:util";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { mkdir } from "node:fs/promises";
 import { signalNames } from "../../node-runtime/fault-tolerance/types.ts";
 import { Random } from "../support/random.ts";
 import { createCluster, createNodeSetup, type NodeSetup } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
+import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { findBreachTime, writeRecording } from "./recording.ts";
 import { limitMemory } from "./faults.ts";
-import { mkdir } from "node:fs/promises";
 import { type Run, runs } from "./runs.ts";
 import { PacedLoad, RecordedNode } from "./subject.ts";
-import { mountDisk, unmountDisk } from "../support/disk.ts";
 
 /** Memory limit in MiB for the memory runs. */
 const memoryLimit = 420;
@@ -48,7 +48,7 @@ async function record(run: Run, seed: number): Promise<void> {
     for (const node of subjects) atEnd(() => node.stop());
     await Promise.all(subjects.map((node) => node.ready()));
     const subject = await until("a node leads", 30_000, () =>
-      Promise.resolve(subjects.find(({ told }) => told?.leads === true)),
+      Promise.resolve(subjects.find(({ told: reported }) => reported?.leads === true)),
     );
     if (run.signals.includes("memory_used_share")) {
       const cgroup = await limitMemory(subject.pid, memoryLimit);

@@ -22,18 +22,18 @@ export class RecordedNode {
   #begin = 0;
   #first: number | undefined;
 
-  constructor(place: NodeSetup) {
-    this.place = place;
-    this.process = fork(program, [place.file], {
-      cwd: place.directory,
+  constructor(location: NodeSetup) {
+    this.place = location;
+    this.process = fork(program, [location.file], {
+      cwd: location.directory,
       env: nodeEnvironment(),
       stdio: ["ignore", "ignore", "inherit", "ipc"],
     });
-    this.process.on("message", (told: NodeReport) => {
-      this.told = told;
+    this.process.on("message", (reported: NodeReport) => {
+      this.told = reported;
       if (this.#begin === 0) return;
-      this.#first ??= told.sample.elapsed;
-      this.moments.push({ time: (told.sample.elapsed - this.#first) / 1000, values: told.sample.values });
+      this.#first ??= reported.sample.elapsed;
+      this.moments.push({ time: (reported.sample.elapsed - this.#first) / 1000, values: reported.sample.values });
     });
   }
 

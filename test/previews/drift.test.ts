@@ -32,9 +32,9 @@ async function runDriftJob(): Promise<{ code: number; stack: StackDrift | undefi
 async function checkDrift(): ReturnType<typeof runDriftJob> {
   const state = () => cluster.project.pulumi("stack", "export", "--stack", stack);
   const before = await state();
-  const answer = await runDriftJob();
+  const response = await runDriftJob();
   assert.deepEqual(await state(), before);
-  return answer;
+  return response;
 }
 
 /** Returns a node's PID and config file. */

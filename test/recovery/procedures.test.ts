@@ -8,8 +8,8 @@ import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
 import { nodeEnvironment } from "../support/running-cluster.ts";
 import { commandPath } from "../support/runtime.ts";
-import { corruptFile, RecoveryCluster } from "./recovery-cluster.ts";
 import { tryRun } from "../support/command.ts";
+import { corruptFile, RecoveryCluster } from "./recovery-cluster.ts";
 
 const folder = fileURLToPath(new URL("../../docs/runbooks/procedures", import.meta.url));
 
@@ -130,8 +130,8 @@ test("all data is lost: the latest backup restores it", async (t) => {
     backup: { enabled: true, storage: { path, encryption: false } },
   });
   for (let count = 0; count < 20; count += 1) await running.write("node-1", `key-${count}`, `value-${count}`);
-  const made = await running.command("backup-data", "--config", running.setup("node-2").file);
-  assert.equal(made.code, 0, made.stderr);
+  const created = await running.command("backup-data", "--config", running.setup("node-2").file);
+  assert.equal(created.code, 0, created.stderr);
   for (const id of running.ids) {
     await running.kill(id);
     await rm(running.setup(id).dataDirectory, { recursive: true });

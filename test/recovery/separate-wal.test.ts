@@ -20,8 +20,8 @@ test("a member with a separate WAL becomes a single-member cluster with all ackn
 
   const { file, directory } = running.setup("node-1");
   const command = ["recover", "force-single", "--config", file, "--yes", "--no-start"];
-  const said = await run(nodeCommand, command, { env: nodeEnvironment(), cwd: directory });
-  t.diagnostic(said.trim());
+  const output = await run(nodeCommand, command, { env: nodeEnvironment(), cwd: directory });
+  t.diagnostic(output.trim());
   running.launch("node-1");
   await running.ready(["node-1"]);
   const { entries } = await running.expectOk("node-1", "/api/v1/kv?prefix=key-&limit=100");

@@ -34,12 +34,12 @@ async function loop(region: RegionName, url: string): Promise<void> {
     const key = `loop/${String((numbered += 1)).padStart(8, "0")}`;
     const sent = performance.now();
     const question = { method: "PUT", headers, body: key, timeout: 120_000 };
-    const answer = await requestJson(`${url}/api/v1/kv/${key}`, question).catch(() => undefined);
-    if (answer?.status === 200) {
-      const { mod_revision: revision } = answer.body as { mod_revision: number };
+    const response = await requestJson(`${url}/api/v1/kv/${key}`, question).catch(() => undefined);
+    if (response?.status === 200) {
+      const { mod_revision: revision } = response.body as { mod_revision: number };
       writes.push({ key, region, sent, answered: performance.now(), revision });
     }
-    await delay(answer?.status === 200 ? 40 : 200);
+    await delay(response?.status === 200 ? 40 : 200);
   }
 }
 
@@ -130,23 +130,23 @@ async function keysAt(name: RegionName): Promise<Set<string>> {
 /** Asserts that every acknowledged write is in every region or listed as unreplicated, and that primaries never overlapped. */
 async function assertNothingLost(t: TestContext): Promise<void> {
   await writeAt([await regions.waitUntilSettled()]);
-  const answered = [...writes];
+  const responded = [...writes];
   await collectUnreplicated();
   for (const name of regionNames) {
     await until(`${name} has every write`, 20_000, async () => {
       const keys = await keysAt(name);
-      const missing = answered.filter(({ key }) => !keys.has(key) && !listed.has(key));
+      const missing = responded.filter(({ key }) => !keys.has(key) && !listed.has(key));
       if (missing.length === 0) return true;
       throw new Error(`${name} lacks ${missing.length}: ${JSON.stringify(missing[0])}`);
     });
   }
   // Revisions increase across primaries: no write was sent to an old primary after a new primary had acknowledged one.
   let firstAck = Number.POSITIVE_INFINITY;
-  for (const write of answered.toSorted((a, b) => b.revision - a.revision)) {
+  for (const write of responded.toSorted((a, b) => b.revision - a.revision)) {
     assert.ok(write.sent < firstAck, `${write.region} answered ${write.key} after a later write had been answered`);
     firstAck = Math.min(firstAck, write.answered);
   }
-  t.diagnostic(`${answered.length} writes answered so far, ${listed.size} listed, none missing`);
+  t.diagnostic(`${responded.length} writes answered so far, ${listed.size} listed, none missing`);
 }
 
 /** Fails the primary, waits for the next primary, restores the old one, and logs the cost. */
@@ -183,14 +183,14 @@ scenario("the initial primary accepts writes, and standbys point clients to it",
     [200, 503],
     [200, 503],
   ]);
-  for (const answer of [
+  for (const response of [
     await request("west", "/api/v1/kv/a", "PUT", 1),
     await request("eu", "/api/v1/kv/a"),
     await request("eu", "/api/v1/tasks"),
   ]) {
-    const { code, primary, primary_url: url } = answer.body as Record<string, unknown>;
+    const { code, primary, primary_url: url } = response.body as Record<string, unknown>;
     assert.deepEqual(
-      [answer.status, answer.headers["connection"], code, primary, url],
+      [response.status, response.headers["connection"], code, primary, url],
       [421, "close", "not-primary", "east", regions.url("east")],
     );
   }

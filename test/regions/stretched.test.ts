@@ -106,8 +106,8 @@ async function loseRegion(t: TestContext, scenario: Scenario, region: string, ho
   await until(`${region} has been asked often`, 60_000, () =>
     Promise.resolve(lost.every((member) => writes.since(complete, [member]).length >= 5) || undefined),
   );
-  const answered = writes.since(complete, lost).filter(({ failure }) => failure === null);
-  assert.deepEqual(answered, [], `${region}, ${how}, answers no write`);
+  const responded = writes.since(complete, lost).filter(({ failure }) => failure === null);
+  assert.deepEqual(responded, [], `${region}, ${how}, answers no write`);
   await (how === "killed" ? cluster.launchSupervised(lost) : cluster.healNetwork());
   await writes.waitForAcks(cluster.members, performance.now());
 }

@@ -36,7 +36,7 @@ test("inference", async (t) => {
   const asking = setInterval(() => {
     client
       .send("/api/generate", { model: "tiny" })
-      .then((answer) => answer.text())
+      .then((response) => response.text())
       .catch(() => undefined);
   }, 100);
   t.after(() => {

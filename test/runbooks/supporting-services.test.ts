@@ -2,7 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { once } from "node:events";
-import { type AddressInfo } from "node:net";
+import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { issueCertificate } from "../../components/provider/security/ca.ts";
 import type { RunningProgram } from "../support/prometheus.ts";
@@ -23,7 +23,7 @@ test("supporting services", async (t) => {
       },
     },
   });
-  const { cluster, balancer, prometheus, alertmanager, spec, authority } = runner.observed;
+  const { cluster, balancer, prometheus, alertmanager, spec, authority: ca } = runner.observed;
 
   /**
    * Changes a file and has its program reload it.
@@ -114,7 +114,7 @@ test("supporting services", async (t) => {
   const certify = async (milliseconds: number): Promise<void> => {
     const subject = { name: "load-balancer", hosts: ["127.0.0.1", "localhost"] };
     const now = Date.now();
-    const { certificate, key } = await issueCertificate(authority, subject, now - 1_000, now + milliseconds);
+    const { certificate, key } = await issueCertificate(ca, subject, now - 1_000, now + milliseconds);
     await writeFile(certFile, certificate);
     await writeFile(keyFile, key);
     balancer.program.signal("SIGHUP");

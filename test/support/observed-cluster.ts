@@ -76,11 +76,11 @@ export async function startObservedCluster(
   const { own, stop } = createCleanupScope(test);
   const { system = "coordinator" } = options;
   const directory = folderFor(own);
-  const authority = await createTestCa();
-  const { cluster, processes } = await startNodes(own, authority, { ...options, system });
+  const ca = await createTestCa();
+  const { cluster, processes } = await startNodes(own, ca, { ...options, system });
   const { members } = cluster.cluster;
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);
-  const balancerCertificate = await writeCertificate(authority, directory, "load-balancer", "127.0.0.1");
+  const balancerCertificate = await writeCertificate(ca, directory, "load-balancer", "127.0.0.1");
   const spec = createSpec({
     system,
     ...options.spec,
@@ -120,7 +120,7 @@ export async function startObservedCluster(
     balancer,
     prometheus,
     alertmanager,
-    authority,
+    authority: ca,
     system,
     clusterName,
     spec,
@@ -131,7 +131,7 @@ export async function startObservedCluster(
       node?.kill("SIGSTOP");
       return () => node?.kill("SIGCONT");
     },
-    join: (through, headers = {}) => joinCluster(cluster, authority, through, headers),
+    join: (through, headers = {}) => joinCluster(cluster, ca, through, headers),
   };
 }
 

@@ -117,10 +117,10 @@ test("up installs and starts the node on a bare host, and it responds on the hos
     FragmentPath: unitFile,
     NRestarts: "0",
   });
-  const answer = await node.ready();
-  assert.equal(answer.ready, true);
-  assert.equal(answer.node_id, "orders-1");
-  assert.equal(answer.config.checksum, (await stack.outputs())["configChecksum"]?.value);
+  const response = await node.ready();
+  assert.equal(response.ready, true);
+  assert.equal(response.node_id, "orders-1");
+  assert.equal(response.config.checksum, (await stack.outputs())["configChecksum"]?.value);
   await node.put("kept", "since the first start");
   task = await node.submit({ order: 7 });
 });

@@ -86,8 +86,8 @@ describe("amtool config routes test", () => {
       const file = join(folder.path, "alertmanager.yml");
       writeFileSync(file, text);
       const pairs = Object.entries({ ...labels, cluster: "orders" }).map(([label, value]) => `${label}=${value}`);
-      const answer = await run("amtool", ["config", "routes", "test", `--config.file=${file}`, ...pairs]);
-      assert.equal(answer.trim(), receivers);
+      const response = await run("amtool", ["config", "routes", "test", `--config.file=${file}`, ...pairs]);
+      assert.equal(response.trim(), receivers);
     });
   }
 });

@@ -111,7 +111,7 @@ test("inhibits the consequences of a notified alert, but not its causes or other
     body: JSON.stringify(alerts),
   });
   assert.equal(posted.status, 200);
-  const told = await until("the alerts of all clusters", 30_000, () => {
+  const reported = await until("the alerts of all clusters", 30_000, () => {
     const names = messages.flatMap((message) =>
       message.alerts.map(({ labels }) =>
         [labels.cluster, labels.alertname, labels.severity, labels.instance].filter(Boolean).join(" "),
@@ -123,7 +123,7 @@ test("inhibits the consequences of a notified alert, but not its causes or other
     );
     return Promise.resolve(new Set(groups).size >= 7 ? names : undefined);
   });
-  assert.deepEqual(told.sort(), [
+  assert.deepEqual(reported.sort(), [
     "files ArtifactDiskSpace critical files-2",
     "files DiskSpace warning files-1",
     "files DiskSpace warning files-2",

@@ -129,8 +129,8 @@ async function learnerLag({ cluster, prometheus, pause, join }: ObservedCluster,
   try {
     await join(follower);
     const [sample] = await prometheus.until(name);
-    const answer = await fetch(`${cluster.setup(sample?.labels["instance"] ?? "").metricsUrl}/metrics`);
-    const metric = parseExposition(await answer.text()).get(name);
+    const response = await fetch(`${cluster.setup(sample?.labels["instance"] ?? "").metricsUrl}/metrics`);
+    const metric = parseExposition(await response.text()).get(name);
     assert.ok(metric !== undefined);
     return metric;
   } finally {

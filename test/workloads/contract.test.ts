@@ -19,8 +19,8 @@ class TestNode {
   readonly place: NodeSetup;
   #running: SpawnedNode | undefined;
 
-  private constructor(place: NodeSetup) {
-    this.place = place;
+  private constructor(location: NodeSetup) {
+    this.place = location;
   }
 
   static async create(t: TestContext, workload?: WorkloadDefinition, fixture?: WorkloadFixture): Promise<TestNode> {
@@ -132,7 +132,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
         mode: "standby",
         region,
         primary: "east",
-        regions: Object.entries({ east, west }).map(([name, { place }]) => ({ name, url: place.url })),
+        regions: Object.entries({ east, west }).map(([name, { place: location }]) => ({ name, url: location.url })),
         witnesses: [witness.place.url],
         witness_token: token,
         disaster_recovery: { lease: "10s" },

@@ -1,6 +1,6 @@
 /** Selects the args that a component records. Explicit defaults are omitted, or a preview would show an update. */
 import { isDeepStrictEqual } from "node:util";
-import { chosenValues, defaultsOf, engineOf, valueAt } from "@quorumkit/schema";
+import { implicitDefaults, defaultsOf, engineOf, valueAt } from "@quorumkit/schema";
 import { isOutput } from "./problems.ts";
 import { isPlainMap } from "./leaves.ts";
 
@@ -9,7 +9,7 @@ const alwaysRecorded = new Set(["name", "system", "preset", "size"]);
 
 /** Only the plan can derive these values. If one changes, the child resources show the diff. */
 const shownByChildren = new Set([
-  ...Object.keys(chosenValues).filter((path) => path !== "consensus.engine"),
+  ...Object.keys(implicitDefaults).filter((path) => path !== "consensus.engine"),
   "storage.dataDir",
   "target.compose.pagesAddress",
   "target.kubernetes.namespace",

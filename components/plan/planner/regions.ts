@@ -2,7 +2,7 @@
 import {
   type ClusterSpec,
   failoverTimesOf,
-  firstPrimaryOf,
+  getInitialPrimary,
   inSeconds,
   parseDuration,
   type Region,
@@ -74,7 +74,7 @@ export function stretchedNotes(spec: ClusterSpec): string[] {
 
 /** The round trip to the leader, plus the leader's round trip to its nearest majority. */
 function writeLatencyMs({ members, regions }: ClusterSpec, from: Region): number | undefined {
-  const leader = firstPrimaryOf(regions) ?? from;
+  const leader = getInitialPrimary(regions) ?? from;
   const voters = votersOf(regions, members);
   const trips = regions.list.flatMap((region) =>
     Array.from({ length: voters.get(region.name) ?? 0 }, () => roundTripBetween(leader, region)),
@@ -96,7 +96,7 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
     spare: "-",
   };
   const election = parseDuration(consensus.electionTimeout);
-  const first = firstPrimaryOf(regions);
+  const first = getInitialPrimary(regions);
   // Losing a region that hosts a witness leaves no spare witness.
   const spareWithout = (region: Region) => (witnessesOf(regions).includes(region) ? "no witness" : "1 witness");
   return [

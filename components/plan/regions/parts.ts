@@ -1,7 +1,7 @@
 /** Derives what one region runs from the multi-region spec. Pure. */
 import {
   type ClusterSpec,
-  firstPrimaryOf,
+  getInitialPrimary,
   formatDuration,
   type NodeConfig,
   readClusterArgs,
@@ -143,7 +143,7 @@ function dataPart(
     multiRegion: {
       mode,
       region: region.name,
-      primary: firstPrimaryOf(regions)?.name ?? "",
+      primary: getInitialPrimary(regions)?.name ?? "",
       regions: [],
       witnesses: [],
       disasterRecovery: regions.disasterRecovery,

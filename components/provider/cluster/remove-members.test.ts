@@ -39,11 +39,11 @@ describe("rejected removals", () => {
     ],
     ["where nobody would be left", "+", ["n1"], /no members would remain/],
   ];
-  for (const [name, marks, dropped, refusal] of cases) {
+  for (const [name, marks, dropped, rejection] of cases) {
     test(name, () => {
       const result = planRemovals(voters(marks), dropped);
       assert.ok("refusal" in result, JSON.stringify(result));
-      assert.match(result.refusal, refusal);
+      assert.match(result.refusal, rejection);
     });
   }
 });

@@ -274,8 +274,8 @@ describe("delete", () => {
   let polls: number;
   beforeEach(() => {
     polls = 0;
-    kubernetes.onGet = (asked) => {
-      if (asked === path && ++polls === 3) kubernetes.objects.delete(path);
+    kubernetes.onGet = (requested) => {
+      if (requested === path && ++polls === 3) kubernetes.objects.delete(path);
     };
   });
 

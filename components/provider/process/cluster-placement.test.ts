@@ -109,9 +109,9 @@ for (const folders of [[], ["config"], ["orders-1"], ["orders-1", "etc-quorumkit
 test("fails and lists both if two directories match", async () => {
   await writeNodeConfig("dev", "a");
   await writeNodeConfig("dev", "b");
-  const asked = handler.completeInputs?.(context("c"), undefined, inputs("c"));
+  const requested = handler.completeInputs?.(context("c"), undefined, inputs("c"));
   await assert.rejects(
-    asked ?? Promise.resolve(),
+    requested ?? Promise.resolve(),
     /cluster orders has files in \S+ and in \S+, and it is unclear which/,
   );
 });

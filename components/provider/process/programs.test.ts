@@ -9,18 +9,18 @@ import { providePrograms } from "./programs.ts";
 
 const directory = await mkdtemp(join(tmpdir(), "quorumkit-programs-"));
 const context = { log: () => Promise.resolve(), signal: new AbortController().signal };
-let asked: (string | undefined)[];
+let requested: (string | undefined)[];
 
 const providers = {
   etcd: ({ before }: { before?: string | undefined } = {}) => {
-    asked.push(before);
+    requested.push(before);
     return Promise.resolve("/cache/etcd");
   },
   engine: (binary: string) => Promise.resolve(`/cache/${binary}`),
 };
 
 beforeEach(() => {
-  asked = [];
+  requested = [];
 });
 
 after(() => rm(directory, { recursive: true }));
@@ -41,7 +41,7 @@ const member = (name: string, consensus: Record<string, unknown> = {}) =>
 
 test("provides nothing for a node that starts no programs", async () => {
   assert.deepEqual(await providePrograms(context, [config("alone")], providers, {}), {});
-  assert.deepEqual(asked, []);
+  assert.deepEqual(requested, []);
 });
 
 test("provides etcd for a member and records it in the data directory", async () => {
@@ -49,14 +49,14 @@ test("provides etcd for a member and records it in the data directory", async ()
   assert.deepEqual(await providePrograms(context, [member("member")], providers, {}), programs);
   assert.equal(await readFile(join(directory, "member", "etcd-program"), "utf8"), "/cache/etcd\n");
   assert.deepEqual(await providePrograms(context, [member("member")], providers, {}), programs);
-  assert.deepEqual(asked, [undefined, "/cache/etcd"]);
+  assert.deepEqual(requested, [undefined, "/cache/etcd"]);
 });
 
 test("provides no etcd if the config or the environment specifies one", async () => {
   const named = member("named", { binary: "/opt/etcd" });
   assert.deepEqual(await providePrograms(context, [named], providers, {}), {});
   assert.deepEqual(await providePrograms(context, [member("named")], providers, { QUORUMKIT_ETCD: "/opt/etcd" }), {});
-  assert.deepEqual(asked, []);
+  assert.deepEqual(requested, []);
   assert.deepEqual(await providePrograms(context, [member("named"), named], providers, {}), {
     QUORUMKIT_ETCD: "/cache/etcd",
   });

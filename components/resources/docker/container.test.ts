@@ -43,6 +43,6 @@ test("containers with limited CPU sets start at different cores", () => {
 
 test("formats durations as Docker does", () => {
   const cases = { "250ms": "250ms", "10s": "10s", "60s": "1m0s", "90s": "1m30s", "1h": "1h0m0s", "1500ms": "1.5s" };
-  for (const [given, answered] of Object.entries(cases)) assert.equal(dockerDuration(given), answered);
+  for (const [given, responded] of Object.entries(cases)) assert.equal(dockerDuration(given), responded);
   assert.equal(toSeconds("1500ms"), 2);
 });

@@ -61,7 +61,7 @@ describe("nodes", () => {
   async function deployNodes(): Promise<NodesChildren> {
     const services = plan.nodes.map(toService);
     const job = createClusterContext(createPlan(...services.map((service) => ({ ...service, ports: [] }))));
-    const made = createNodes({
+    const created = createNodes({
       ...job,
       joinToken: "the-token",
       nodes: plan.nodes.map((known, index) => {
@@ -77,8 +77,8 @@ describe("nodes", () => {
         };
       }),
     });
-    await Promise.all(made.nodes.map(({ ready }) => resolveOutput(ready.urn)));
-    return made;
+    await Promise.all(created.nodes.map(({ ready }) => resolveOutput(ready.urn)));
+    return created;
   }
 
   test("are created in sequence, after the leadership transfer resource", async () => {

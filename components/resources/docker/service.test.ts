@@ -31,9 +31,11 @@ async function deployService(
   const service = pulumi.output(planned);
   const job = createClusterContext(createPlan(planned), overrides);
   const provided = { "scrape-token": pulumi.secret("drawn") };
-  const made = createService({ ...job, shape: getServiceShape(planned), service, provided, position: 1 });
-  await Promise.all([made.ready, made.container, ...made.files, ...made.volumes].map(({ urn }) => resolveOutput(urn)));
-  return made;
+  const created = createService({ ...job, shape: getServiceShape(planned), service, provided, position: 1 });
+  await Promise.all(
+    [created.ready, created.container, ...created.files, ...created.volumes].map(({ urn }) => resolveOutput(urn)),
+  );
+  return created;
 }
 
 describe("a host", () => {
@@ -59,8 +61,8 @@ describe("a host", () => {
     await deployService();
     const order = resources.map(({ name }) => name);
     const first = order.indexOf("orders-host");
-    const made = order.filter((name) => name !== "orders" && name !== "orders-host");
-    for (const name of made) assert.ok(first < order.indexOf(name), name);
+    const created = order.filter((name) => name !== "orders" && name !== "orders-host");
+    for (const name of created) assert.ok(first < order.indexOf(name), name);
   });
 
   test("gets a cluster network with the requested subnet", async () => {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
-import { planAlertmanager } from "../alertmanager.ts";
-import { planNginxExporter, planNodeExporter } from "../exporters.ts";
 import { planCluster } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
-import { clusterJobs, planPrometheus, prometheusService, targetsByName } from "./service.ts";
+import { planAlertmanager } from "../alertmanager.ts";
+import { planNginxExporter, planNodeExporter } from "../exporters.ts";
 import { getEnabledServices } from "../monitoring.ts";
+import { clusterJobs, planPrometheus, prometheusService, targetsByName } from "./service.ts";
 
 const placement = { publishAddress: "127.0.0.1", keepData: true };
 
@@ -231,7 +231,7 @@ describe("enabled monitoring services", () => {
     test(title, () => {
       const spec = createSpec(overrides);
       const present = getEnabledServices(spec);
-      assert.deepEqual(Object.fromEntries(Object.entries(present).filter(([, answer]) => answer !== true)), absent);
+      assert.deepEqual(Object.fromEntries(Object.entries(present).filter(([, response]) => response !== true)), absent);
       const jobs = clusterJobs(spec, targetsByName(spec, planCluster(spec).nodes)).map(({ name }) => name);
       assert.equal(jobs.includes("nginx"), present.nginxExporter === true);
       assert.equal(jobs.includes("node-exporter"), present.nodeExporter === true);

@@ -1,5 +1,5 @@
 /** Plans a node as a service of a Docker host. Pure. */
-import { checksumOf, type ClusterSpec, reachOf } from "@quorumkit/schema";
+import { checksumOf, type ClusterSpec, getNetworkExposure } from "@quorumkit/schema";
 import {
   backsUpToFolder,
   backupMounts,
@@ -38,7 +38,7 @@ export function composePlacement(spec: ClusterSpec, ownCertificates: boolean): P
   return {
     listenAddress: "0.0.0.0",
     loadBalancer: spec.loadBalancer.enabled ? balancerName : undefined,
-    names: reachOf(spec) === "machine" ? [balancerName, ...clientNames(spec)] : undefined,
+    names: getNetworkExposure(spec) === "machine" ? [balancerName, ...clientNames(spec)] : undefined,
     of: ({ id }) => ({
       address: id,
       dataDirectory,

@@ -24,7 +24,7 @@ export interface Credentials extends CommonChildren {
 export function createCredentials(context: KubernetesContext): Credentials {
   const { component, plan, shape } = context;
   const options = { parent: component };
-  const { drawn, certificates } = getRequiredMaterials(shape);
+  const { secretNames, certificates } = getRequiredMaterials(shape);
   const derive = (from: (keys: KeySource) => string) =>
     pulumi.secret(plan.apply(({ part }) => from(required(part, "region").keys)));
   const tokenArgs = (purpose: SharedToken | undefined) =>
@@ -36,11 +36,15 @@ export function createCredentials(context: KubernetesContext): Credentials {
   };
   const tokens = shape.part?.tokens;
   return {
-    ...(drawn.includes("join-token") && { token: createToken(context, "token", options, tokenArgs(tokens?.join)) }),
+    ...(secretNames.includes("join-token") && {
+      token: createToken(context, "token", options, tokenArgs(tokens?.join)),
+    }),
     adminToken: createToken(context, "admin-token", options, tokenArgs(tokens?.admin)),
     backupPassword: createToken(context, "backup-password", options, tokenArgs(tokens && "backup-password")),
     ...(certificates && { certificates: issueCertificates(context, certificatesArgs, options) }),
-    ...(drawn.includes("grafana-password") && { password: createToken(context, "password", options, { length: 32 }) }),
+    ...(secretNames.includes("grafana-password") && {
+      password: createToken(context, "password", options, { length: 32 }),
+    }),
   };
 }
 

@@ -197,14 +197,14 @@ const generatedSecretNames = ["join-token", "admin-token", "grafana-password", "
 
 /** Returns the secrets to generate, and whether certificates must be issued. */
 export function getRequiredMaterials(plan: KubernetesPlan): {
-  drawn: (typeof generatedSecretNames)[number][];
+  secretNames: (typeof generatedSecretNames)[number][];
   certificates: boolean;
 } {
   const text = JSON.stringify(plan.objects.map(({ manifest }) => manifest));
   const adopted = plan.spec.target.kubernetes.joinTokenSecret !== undefined;
   return {
     // A single member does not use the token, but it is also the key for the Secret's name.
-    drawn: generatedSecretNames.filter((name) =>
+    secretNames: generatedSecretNames.filter((name) =>
       name === "join-token" ? !adopted : text.includes(JSON.stringify(deferred(name))),
     ),
     certificates: certificateSubjects(plan).length > 0,

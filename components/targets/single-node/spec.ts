@@ -4,7 +4,7 @@ import {
   type ClusterSpec,
   isLoopback,
   isMap,
-  reachOf,
+  getNetworkExposure,
   type Problem,
   readClusterArgs,
   type Validation,
@@ -85,7 +85,7 @@ function singleNodePlacement(spec: ClusterSpec, directory: string): Placement {
     case "container":
       return {
         listenAddress: "0.0.0.0",
-        names: reachOf(spec) === "machine" ? [formatNodeId(spec.name, "member", 1)] : undefined,
+        names: getNetworkExposure(spec) === "machine" ? [formatNodeId(spec.name, "member", 1)] : undefined,
         of: () => ({ dataDirectory, ...files(configDirectory) }),
       };
     case "systemd":

@@ -190,7 +190,7 @@ test("does not skip an unreadable backup that would extend the chain", async () 
     ...listing(...backups),
     problems: [{ id: record.id, code: "backup-damaged", reason: `backup ${record.id} is corrupted` }],
   });
-  const damaged = { code: "backup-damaged" };
+  const corrupted = { code: "backup-damaged" };
   await assert.rejects(
     find(broken(late, early), latest),
     new RegExp(`backup ${late.id} is corrupted; the state as of .* can be restored without it`),
@@ -198,11 +198,11 @@ test("does not skip an unreadable backup that would extend the chain", async () 
   const { backups, problems } = broken(third, early, first, second);
   const unfinished = problems.map((problem) => ({ ...problem, code: "backup-unfinished" as const }));
   await assertChain(find({ backups, problems: unfinished }, latest), early, first, second);
-  await assert.rejects(find(broken(early), latest), damaged);
-  await assert.rejects(find({ backups, problems }, latest), damaged);
-  await assert.rejects(find(broken(early, late), { backupId: early.id }), damaged);
+  await assert.rejects(find(broken(early), latest), corrupted);
+  await assert.rejects(find({ backups, problems }, latest), corrupted);
+  await assert.rejects(find(broken(early, late), { backupId: early.id }), corrupted);
   await assertChain(find(broken(early, late), latest), late);
-  await assert.rejects(find(broken(first, early, second, late), at("05:00")), damaged);
+  await assert.rejects(find(broken(first, early, second, late), at("05:00")), corrupted);
   await assertChain(find(broken(late, early, first), at("05:00")), early, first);
 });
 

@@ -8,11 +8,11 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { isEventKey } from "../../cluster/keys.ts";
 import type { Store } from "../../store/store.ts";
+import { syncDirectories } from "../../common/files.ts";
 import { readBackupStatus } from "../status.ts";
 import { isExcluded } from "../writer/changes.ts";
 import { getDataPaths, exists } from "./data-paths.ts";
 import { planSwitch, switchData, createWorkPaths } from "./switch.ts";
-import { syncDirectories } from "../../common/files.ts";
 
 /** Far more than the bookkeeping of an empty cluster. */
 const maxKeys = 5_000;
@@ -47,7 +47,7 @@ export async function discardIfEmpty(config: NodeConfig, now: number): Promise<s
   await syncDirectories([config.storage.dataDir]);
   if (config.restore === undefined) return null;
   const paths = getDataPaths(config);
-  const { note, replaced } = await planSwitch(paths, createWorkPaths(paths, "embedded"), now);
-  await switchData(paths.dataDirectory, note);
+  const { journal, replaced } = await planSwitch(paths, createWorkPaths(paths, "embedded"), now);
+  await switchData(paths.dataDirectory, journal);
   return replaced;
 }

@@ -174,8 +174,8 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
       throw error;
     }
     const plan = await planSwitch(paths, work, now());
-    await addDatasetMoves(plan.note, locate, datasets.replaced, onProgress);
-    await switchData(paths.dataDirectory, plan.note);
+    await addDatasetMoves(plan.journal, locate, datasets.replaced, onProgress);
+    await switchData(paths.dataDirectory, plan.journal);
     replaced = plan.replaced;
     const tookMilliseconds = Math.round(performance.now() - begin);
     return {

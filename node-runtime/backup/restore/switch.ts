@@ -135,7 +135,7 @@ export async function planSwitch(
   paths: DataPaths,
   work: WorkPaths,
   now: number,
-): Promise<{ note: SwitchJournal; replaced: string | null }> {
+): Promise<{ journal: SwitchJournal; replaced: string | null }> {
   const { dataDirectory, walDirectory, recoveryDirectory } = paths;
   const at = new Date(now).toISOString();
   const name = `replaced-${at.replace(/[:.]/g, "-")}`;
@@ -156,7 +156,7 @@ export async function planSwitch(
   if (walDirectory !== undefined && work.walDirectory !== undefined) {
     await add(work.walDirectory, join(walDirectory, walName));
   }
-  return { note: { at, moves, remove: [work.directory] }, replaced: hasOldData ? replaced : null };
+  return { journal: { at, moves, remove: [work.directory] }, replaced: hasOldData ? replaced : null };
 }
 
 export async function discardWork({ directory, walDirectory }: WorkPaths): Promise<void> {

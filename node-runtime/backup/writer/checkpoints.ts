@@ -33,7 +33,7 @@ export class Checkpoints {
       onError: (error) => {
         options.failures.failed("checkpoint", error);
       },
-      backoffMilliseconds: { first: 5_000, most: 300_000 },
+      backoffMilliseconds: { initial: 5_000, max: 300_000 },
     });
   }
 

@@ -52,7 +52,7 @@ export function startCopiers(options: CopierOptions): Copier[] {
       round: (signal) => copy.update(signal).then(() => idleMilliseconds),
       // update() has logged and recorded the error.
       onError: () => undefined,
-      backoffMilliseconds: { first: 1_000, most: 60_000 },
+      backoffMilliseconds: { initial: 1_000, max: 60_000 },
     });
     return {
       tick: () => copy.ownership?.tick(),

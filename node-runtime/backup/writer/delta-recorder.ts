@@ -156,7 +156,7 @@ export class DeltaRecorder {
         return options.intervalMilliseconds();
       },
       onError: options.onFailure,
-      backoffMilliseconds: { first: 1_000, most: 30_000 },
+      backoffMilliseconds: { initial: 1_000, max: 30_000 },
     });
   }
 

@@ -48,7 +48,7 @@ export class BackupScheduler {
         // If the storage cannot be opened or listed, no backup can be created.
         if (!this.#closed) failures.failed("full", error);
       },
-      backoffMilliseconds: { first: 1_000, most: 60_000 },
+      backoffMilliseconds: { initial: 1_000, max: 60_000 },
     });
   }
 

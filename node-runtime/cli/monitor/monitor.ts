@@ -26,7 +26,7 @@ const plainWidth = 120;
 
 /** @throws ConfigError, CommandError */
 export async function monitorCommand(options: MonitorOptions, output: Output): Promise<void> {
-  const { asker: client, config } = await createClient(options);
+  const { client, config } = await createClient(options);
   const appendHistory = options.outputDir === undefined ? undefined : await openHistory(options.outputDir);
   const stop = new AbortController();
   const end = (): void => {
@@ -68,17 +68,17 @@ function renderPlain(observation: Observation, options: MonitorOptions): string 
 
 async function createClient(
   options: MonitorOptions,
-): Promise<{ asker: NodeApiClient; config: NodeConfig | undefined }> {
+): Promise<{ client: NodeApiClient; config: NodeConfig | undefined }> {
   const addresses = (options.nodes ?? []).flatMap((text) => text.split(",")).filter(Boolean);
   if ((options.config === undefined) === (addresses.length === 0)) {
     throw new CommandError("monitor: specify either --config <file> or --nodes <host:port> …", exitCode.usage);
   }
   if (options.config === undefined) {
     for (const address of addresses) requireAddress(address);
-    return { asker: NodeApiClient.forAddresses(addresses, process.env["QUORUMKIT_ADMIN_TOKEN"]), config: undefined };
+    return { client: NodeApiClient.forAddresses(addresses, process.env["QUORUMKIT_ADMIN_TOKEN"]), config: undefined };
   }
   const { config } = await checkConfig({ file: options.config, environment: process.env });
-  return { asker: await NodeApiClient.forCluster(config), config };
+  return { client: await NodeApiClient.forCluster(config), config };
 }
 
 function requireAddress(address: string): void {

@@ -31,14 +31,14 @@ interface RestartPermitOptions {
 const holdMilliseconds = 60_000;
 
 /** The cooldown lets load balancers route to this node again before the next one becomes unready. By default they need 1 s. */
-const restMilliseconds = 3_000;
+const cooldownMilliseconds = 3_000;
 
 /** @returns the permit, or the reason to wait */
 export async function acquireRestartPermit(options: RestartPermitOptions): Promise<RestartPermit | string> {
   const { nodeId, store, budget, pollMembers, nodes, stepDown, maintenance, log } = options;
   const blocker = findRestartBlocker(await pollMembers(), nodes(), nodeId);
   if (blocker !== undefined) return blocker;
-  const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, restMilliseconds });
+  const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, cooldownMilliseconds });
   if (!acquired.granted) return `waiting until ${acquired.holder?.node ?? "another node"} is back`;
   const { hold } = acquired;
   const release = (): Promise<void> => releaseHold(hold, log);

@@ -8,9 +8,9 @@ const options = { name: "join token", secret: "old", authenticatesPeers: true, h
 
 async function open(changes: Partial<SharedSecretOptions> & { path: string }) {
   const secret = await SharedSecret.open({ ...options, ...changes });
-  const told: (readonly string[])[] = [];
-  secret.subscribe((secrets) => told.push(secrets));
-  return { secret, latest: () => told.at(-1) };
+  const reported: (readonly string[])[] = [];
+  secret.subscribe((secrets) => reported.push(secrets));
+  return { secret, latest: () => reported.at(-1) };
 }
 
 test("accepts a new secret immediately, uses it after the show step, and drops the old one last", async (t) => {

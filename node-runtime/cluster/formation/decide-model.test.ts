@@ -118,23 +118,23 @@ class Model {
     const peer = this.#node(index);
     const id = members[index]?.id ?? "";
     const state = peer.running || peer.dataSince !== undefined ? "member" : peer.prepared ? "founding" : "fresh";
-    const answer: PeerResponse = peer.up
+    const response: PeerResponse = peer.up
       ? toResponse(createReport(id, { state, formationId: state === "fresh" ? null : formationId }))
       : { id, apiUrl: getApiUrl(id), outcome: { kind: "unreachable", detail: "" } };
-    node.responses.set(id, answer);
+    node.responses.set(id, response);
   }
 
   #decide(node: ModelNode, index: number): void {
-    const mine = createView(members[index]?.id ?? "");
-    const record = { ...bootstrapRecord, nodeId: mine.nodeId };
+    const localUrls = createView(members[index]?.id ?? "");
+    const record = { ...bootstrapRecord, nodeId: localUrls.nodeId };
     const own: LocalData = node.marker
-      ? { kind: "member", member: { ...member, nodeId: mine.nodeId }, formation: record }
+      ? { kind: "member", member: { ...member, nodeId: localUrls.nodeId }, formation: record }
       : node.dataSince !== undefined
         ? { kind: "started", formation: record }
         : node.prepared
           ? { kind: "prepared", formation: record }
           : { kind: "fresh" };
-    const decision = decideStart({ own, view: mine, responses: [...node.responses.values()] });
+    const decision = decideStart({ own, view: localUrls, responses: [...node.responses.values()] });
     node.responses.clear();
     if (decision.kind === "prepare") node.prepared = true;
     if (decision.kind === "resume") node.running = true;
@@ -145,7 +145,10 @@ class Model {
     for (const other of this.nodes) {
       const { dataSince } = other;
       if (other === node || dataSince === undefined) continue;
-      assert.ok(!node.lost.some(({ until }) => until > dataSince), `${mine.nodeId} founds again beside older data`);
+      assert.ok(
+        !node.lost.some(({ until }) => until > dataSince),
+        `${localUrls.nodeId} founds again beside older data`,
+      );
     }
   }
 }

@@ -246,18 +246,18 @@ function describeState(id: string, state: FormationState): string {
 
 /** Describes the first difference between the member lists of two configs, if any. */
 function describeMemberListDifference(view: FormationView, report: PeerReport): string | undefined {
-  const theirs = new Map(report.members.map(({ id, peerUrl }) => [id, peerUrl]));
-  const mine = new Map(view.members.map(({ id, peerUrl }) => [id, peerUrl]));
+  const remoteUrls = new Map(report.members.map(({ id, peerUrl }) => [id, peerUrl]));
+  const localUrls = new Map(view.members.map(({ id, peerUrl }) => [id, peerUrl]));
   const about = `waits for ${report.nodeId}: the configs list different members`;
-  for (const [id, peerUrl] of mine) {
-    const other = theirs.get(id);
+  for (const [id, peerUrl] of localUrls) {
+    const other = remoteUrls.get(id);
     if (other === undefined) return `${about}; it does not list ${id}: add ${id} to its cluster.peers`;
     if (other !== peerUrl) return `${about}; it lists ${id} at ${other}, but this node lists it at ${peerUrl}`;
   }
-  const extra = [...theirs.keys()].find((id) => !mine.has(id));
+  const extra = [...remoteUrls.keys()].find((id) => !localUrls.has(id));
   if (extra !== undefined)
     return `${about}; it also lists ${extra}: add ${extra} to cluster.peers on this node, or remove it there`;
-  return theirs.size === report.members.length ? undefined : `${about}; it lists a member twice`;
+  return remoteUrls.size === report.members.length ? undefined : `${about}; it lists a member twice`;
 }
 
 function removedReason(since: string): string {
@@ -278,6 +278,6 @@ function describeIdentityDifferences(found: RecordIdentity, view: FormationView)
     ["system", found.system, view.system],
   ] as const;
   return pairs
-    .filter(([, theirs, mine]) => theirs !== mine)
-    .map(([option, theirs, mine]) => `its ${option} is ${theirs}, but the config has ${mine}`);
+    .filter(([, stored, configured]) => stored !== configured)
+    .map(([option, stored, configured]) => `its ${option} is ${stored}, but the config has ${configured}`);
 }

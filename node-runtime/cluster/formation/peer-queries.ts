@@ -62,11 +62,11 @@ export async function findRestoredReplacement(
 async function queryPeer(client: PeerClient, url: string, queryOptions: QueryOptions): Promise<PeerOutcome> {
   try {
     const path = formationPaths.formation;
-    const { answer: response, nodeId } = await client.call({
+    const { body: response, nodeId } = await client.call({
       url,
       method: "GET",
       path,
-      answer: formationResponse,
+      schema: formationResponse,
       ...queryOptions,
     });
     if (response.node_id !== nodeId) {
@@ -127,12 +127,12 @@ export async function requestJoin(
   let idTaken = false;
   for (const url of apiUrls) {
     try {
-      const { answer: response } = await client.call({
+      const { body: response } = await client.call({
         url,
         method: "POST",
         path: formationPaths.join,
         body,
-        answer: joinResponse,
+        schema: joinResponse,
         timeoutMilliseconds: joinTimeoutMilliseconds,
         signal,
       });

@@ -121,14 +121,14 @@ test("a removed node waits until it is admitted, then forms its cluster as a fre
       admissionFile: file,
     });
   const stop = new AbortController();
-  const said: string[] = [];
+  const output: string[] = [];
   await assert.rejects(
     form(stop.signal, (reasons) => {
-      said.push(...reasons);
+      output.push(...reasons);
       stop.abort(new Error("seen"));
     }),
   );
-  assert.match(said.join(), /was removed from its cluster at 2026-02-01/);
+  assert.match(output.join(), /was removed from its cluster at 2026-02-01/);
   await writeFile(file, admittedAt(later));
   const start = await form(new AbortController().signal, () => undefined);
   assert.equal(start.state, "new");

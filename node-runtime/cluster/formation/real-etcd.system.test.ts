@@ -93,7 +93,7 @@ test("three nodes bootstrap, two more join as learners and are promoted, and a w
     assert.ok(own !== undefined);
     const isFounder = index < 3;
     const join_address = `http://127.0.0.1:${all[0]?.apiPort ?? 0}`;
-    const others = isFounder ? bootstrapMembers.filter((place) => place !== own) : [];
+    const others = isFounder ? bootstrapMembers.filter((location) => location !== own) : [];
     return startNode(
       t,
       createTestConfig(own, others, directories[index] ?? "", isFounder ? {} : { cluster: { join_address } }),

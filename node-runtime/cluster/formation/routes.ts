@@ -137,7 +137,7 @@ function createNodeIdTakenError(nodeId: string, member: Member): ApiProblem {
 
 export interface FormationDeps {
   formation: Formation;
-  gate: PeerAuthenticator;
+  authenticator: PeerAuthenticator;
   config: () => NodeConfig;
   /** Undefined while the node has no etcd that others could join. */
   membership: () => MembershipPort | undefined;
@@ -151,13 +151,13 @@ const bodyLimit = 4096;
 
 export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { formation, gate } = deps;
+  const { formation, authenticator } = deps;
   const joins = new JoinQueue();
   app.get(
     formationPaths.formation,
     {
       config,
-      ...gate.hooks,
+      ...authenticator.hooks,
       schema: {
         tags,
         summary: "Get the node's bootstrap and membership state",
@@ -167,7 +167,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
       },
     },
     async (request, reply) => {
-      formation.notifyPeerRequest(gate.getPeer(request).nodeId);
+      formation.notifyPeerRequest(authenticator.getPeer(request).nodeId);
       const { nodeId, cluster, system, members } = getFormationView(deps.config());
       const { state, clusterId, formationId } = formation.status;
       return reply.header("cache-control", "no-store").send({
@@ -189,7 +189,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
     {
       config,
       bodyLimit,
-      ...gate.hooks,
+      ...authenticator.hooks,
       schema: {
         tags,
         summary: "Join a node to the cluster",
@@ -202,7 +202,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
     async (request) => {
       try {
         const { node_id: nodeId, peer_url: peerUrl, data_lost: dataLost = false } = request.body;
-        assertSenderMatches(request.body, gate.getPeer(request).nodeId);
+        assertSenderMatches(request.body, authenticator.getPeer(request).nodeId);
         assertCompatible(request.body, deps.config());
         const port = requirePort(deps.membership(), deps.config());
         await assertKnownNode(request.body, deps.config(), port);
@@ -211,7 +211,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         if (added) request.log.info(fields, "a node is joining as a learner");
         return response;
       } catch (error) {
-        throw gate.recordRejection(request, error);
+        throw authenticator.recordRejection(request, error);
       }
     },
   );

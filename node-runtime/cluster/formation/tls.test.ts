@@ -17,7 +17,7 @@ test("three nodes bootstrap over mutual TLS, and wait while one has no certifica
   const start = async (index: number, certified: boolean) => {
     const own = all[index];
     assert.ok(own !== undefined);
-    const others = all.filter((place) => place !== own);
+    const others = all.filter((location) => location !== own);
     const config = createTestConfig(own, others, await createTestDirectory(t), {
       api: { port: own.apiPort, tls: { ...names, verify_peer: true }, plain_http: "off", tls_port: own.apiPort },
       p2p: { tls: names },

@@ -77,7 +77,7 @@ function requireTarget({ reports }: MemberStatusPoll, nodeId: string): MemberRep
     );
   }
   if (!target.healthy) {
-    const reason = target.error ?? (target.complaints.join(", ") || "it has no leader");
+    const reason = target.error ?? (target.errors.join(", ") || "it has no leader");
     throw new ApiProblem("conflict", `${nodeId} cannot become the leader now: ${reason}`);
   }
   return target;

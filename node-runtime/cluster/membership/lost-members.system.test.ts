@@ -53,15 +53,15 @@ test("never removes a member that is up, and removes an unresponsive one at most
   );
 
   await lose(cluster, lost);
-  const said = new Set<string>();
+  const output = new Set<string>();
   await until(async () => {
     const reason = await tryRemove(cluster, leader, lost, member);
-    if (reason !== undefined) said.add(reason.replace(/for \d+ s/, "for n s"));
+    if (reason !== undefined) output.add(reason.replace(/for \d+ s/, "for n s"));
     return reason === undefined;
   });
   assert.ok(
-    [...said].some((reason) => reason.includes("is a member and has been unresponsive for n s")),
-    [...said].join(),
+    [...output].some((reason) => reason.includes("is a member and has been unresponsive for n s")),
+    [...output].join(),
   );
   const { members } = await cluster.node(leader).membership.members();
   assert.deepEqual(members.map(({ nodeId }) => nodeId).sort(), [leader, other].sort());

@@ -25,7 +25,7 @@ test("attributes each alarm to the member that it names, even if that member is 
     } as never,
   }).poll();
   assert.deepEqual(
-    poll.reports.map(({ healthy, complaints }) => [healthy, complaints]),
+    poll.reports.map(({ healthy, errors }) => [healthy, errors]),
     [
       [true, []],
       [false, [alarms[0]]],

@@ -21,7 +21,7 @@ export interface MemberReport {
   readonly sizeBytes: number | null;
   readonly version: string | null;
   /** etcd's errors for this member: its alarms, which other members also report, and "no leader". */
-  readonly complaints: readonly string[];
+  readonly errors: readonly string[];
   readonly roundTripMilliseconds: number | null;
   /** Why it did not respond. */
   readonly error: string | null;
@@ -106,13 +106,13 @@ export class MemberStatusPoller {
 
 /** Every member reports all alarms. Attributes each to the member that it names, which may be unreachable. */
 function attributeAlarms(reports: readonly MemberReport[]): MemberReport[] {
-  const allComplaints = [...new Set(reports.flatMap((report) => report.complaints))];
+  const allErrors = [...new Set(reports.flatMap((report) => report.errors))];
   return reports.map((report) => {
-    const complaints = [
-      ...report.complaints.filter((complaint) => parseAlarm(complaint) === undefined),
-      ...allComplaints.filter((complaint) => parseAlarm(complaint)?.memberId === report.member.id),
+    const errors = [
+      ...report.errors.filter((message) => parseAlarm(message) === undefined),
+      ...allErrors.filter((message) => parseAlarm(message)?.memberId === report.member.id),
     ];
-    return { ...report, complaints, healthy: report.healthy && !hasAlarm(complaints, "CORRUPT") };
+    return { ...report, errors, healthy: report.healthy && !hasAlarm(errors, "CORRUPT") };
   });
 }
 
@@ -154,7 +154,7 @@ function toMemberReport(member: Member, status: StatusResponse, roundTripMillise
     revision: Number(status.header.revision),
     sizeBytes: Number(status.dbSize),
     version: status.version,
-    complaints: status.errors,
+    errors: status.errors,
     roundTripMilliseconds,
     error: null,
   };
@@ -172,7 +172,7 @@ function createUnreachableReport(member: Member, error: string): MemberReport {
     revision: null,
     sizeBytes: null,
     version: null,
-    complaints: [],
+    errors: [],
     roundTripMilliseconds: null,
     error,
   };

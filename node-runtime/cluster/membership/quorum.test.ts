@@ -109,7 +109,7 @@ function createPoll(...healthy: boolean[]): MemberStatusPoll {
     revision: 1,
     sizeBytes: 1,
     version: "3.6.5",
-    complaints: [],
+    errors: [],
     roundTripMilliseconds: 1,
     error: null,
   }));
@@ -125,7 +125,7 @@ test("healthy with all voters, degraded with one missing, unhealthy without a le
   assert.match(degraded.reason ?? "", /node-2 is unreachable .*; further failures tolerated: 0/);
   const call = createPoll(true, false, true);
   const reports = call.reports.map((report, index) =>
-    index === 1 ? { ...report, complaints: ["memberID:2 alarm:CORRUPT "] } : report,
+    index === 1 ? { ...report, errors: ["memberID:2 alarm:CORRUPT "] } : report,
   );
   assert.match(
     quorumCheck(led, { ...call, reports }).reason ?? "",

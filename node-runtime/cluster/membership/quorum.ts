@@ -143,10 +143,8 @@ export function quorumCheck(
   }
   const missing = (poll?.reports ?? []).filter(({ member, healthy }) => !member.learner && !healthy);
   if (missing.length === 0) return { ...base, status: "healthy" };
-  const describeProblem = ({ complaints }: MemberReport): string =>
-    hasAlarm(complaints, "CORRUPT")
-      ? "has data that differs from the other members"
-      : "is unreachable or has no leader";
+  const describeProblem = ({ errors }: MemberReport): string =>
+    hasAlarm(errors, "CORRUPT") ? "has data that differs from the other members" : "is unreachable or has no leader";
   const reasons = missing.map((report) => `${getMemberName(report.member)} ${describeProblem(report)}`);
   return {
     ...base,

@@ -23,7 +23,7 @@ const signer = new PeerSigner({ nodeId: "node-1", cluster: "test", token: testTo
 const request = {
   method: "GET",
   path: formationPaths.formation,
-  answer: z.looseObject({ node_id: z.string() }),
+  schema: z.looseObject({ node_id: z.string() }),
 } as const;
 
 function createClient(t: TestContext, signedBy = signer, tls?: PeerTls): PeerClient {

@@ -47,7 +47,7 @@ export class PeerRefusedError extends Error {
 }
 
 interface SignedPeerResponse<ResponseBody> {
-  answer: ResponseBody;
+  body: ResponseBody;
   /** The node that signed it. */
   nodeId: string;
   clock: ClockReading;
@@ -62,7 +62,7 @@ export interface PeerRequest<ResponseBody> {
   /** Sent as JSON. */
   body?: unknown;
   /** Schema of the response body. */
-  answer: z.ZodType<ResponseBody>;
+  schema: z.ZodType<ResponseBody>;
   /** Default 2000. */
   timeoutMilliseconds?: number;
   signal?: AbortSignal;
@@ -109,7 +109,7 @@ export class PeerClient {
       throw new PeerRefusedError("join-token-wrong", status, detail);
     }
     const { nodeId, time: peerTime } = signed;
-    const validated = call.answer.safeParse(parsed);
+    const validated = call.schema.safeParse(parsed);
     if (!validated.success) {
       const invalidPaths = validated.error.issues.map((issue) => issue.path.join(".")).join(", ");
       throw new PeerRefusedError(
@@ -118,7 +118,7 @@ export class PeerClient {
         `${nodeId} at ${url} sent a response in an unexpected format (${invalidPaths})`,
       );
     }
-    return { answer: validated.data, nodeId, clock: computeClockReading({ sentAt, roundTripMilliseconds, peerTime }) };
+    return { body: validated.data, nodeId, clock: computeClockReading({ sentAt, roundTripMilliseconds, peerTime }) };
   }
 
   async #send(url: string, request: JsonRequest): Promise<JsonResponse> {

@@ -39,8 +39,8 @@ export function getDetectionSources(context: FaultToleranceContext): DetectionSo
       ...context,
       latestPoll,
       enginePid: () => engine()?.pid(),
-      plannedRestarts: () => engine()?.care?.plannedRestarts ?? 0,
-      quotaBytes: () => (engine()?.care === undefined ? null : quotaOf(config.current)),
+      plannedRestarts: () => engine()?.maintenance?.plannedRestarts ?? 0,
+      quotaBytes: () => (engine()?.maintenance === undefined ? null : quotaOf(config.current)),
     },
     suspicion: {
       peers: () =>

@@ -21,10 +21,10 @@ function status(count: number, p99Milliseconds: number, sizeBytes: number | null
 
 function report(nodeId: string, raftIndex: number | null, appliedIndex = raftIndex): MemberReport {
   const member = { id: nodeId, nodeId, started: true, learner: false, peerUrls: [], clientUrls: [] };
-  const answered = raftIndex !== null;
-  const said = { member, raftIndex, appliedIndex, reachable: answered, healthy: answered, complaints: [] };
+  const responded = raftIndex !== null;
+  const output = { member, raftIndex, appliedIndex, reachable: responded, healthy: responded, errors: [] };
   return {
-    ...said,
+    ...output,
     leaderId: "a",
     term: 1,
     revision: 1,
@@ -55,8 +55,8 @@ function fixture() {
       },
     },
     store: () => {
-      const answer = state.status;
-      return answer === undefined ? undefined : { status: () => Promise.resolve(answer) };
+      const response = state.status;
+      return response === undefined ? undefined : { status: () => Promise.resolve(response) };
     },
     latestPoll: () => state.call,
     enginePid: () => state.pid,

@@ -116,7 +116,7 @@ export async function acquireDisruption(
     const result = await budget.acquire(connection.store, {
       target: getActionKind(candidate.action).target,
       holdMilliseconds: recoveryTimeout,
-      restMilliseconds: healing.interval,
+      cooldownMilliseconds: healing.interval,
     });
     if (!result.granted) {
       const { state = "held", node = "another node", target = "another component" } = result.holder ?? {};
@@ -144,8 +144,8 @@ function openBudgetStore({
   engine,
   store,
 }: DisruptionGuardOptions): { store: BudgetStore; close: () => void } | undefined {
-  const maintenance = engine()?.care;
-  if (maintenance?.probe().state === "silent") return maintenance.openRemoteBudgetStore();
+  const maintenance = engine()?.maintenance;
+  if (maintenance?.probe().state === "unresponsive") return maintenance.openRemoteBudgetStore();
   const opened = store();
   return opened === undefined ? undefined : { store: opened, close: () => undefined };
 }

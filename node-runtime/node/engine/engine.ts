@@ -12,7 +12,7 @@ export interface Engine {
   /** Undefined on the embedded engine, which is a single-node cluster. */
   readonly cluster?: EtcdCluster;
   /** Maintenance operations on the node's own etcd; undefined if it has none. */
-  readonly care?: EtcdMaintenance | undefined;
+  readonly maintenance?: EtcdMaintenance | undefined;
   /** The Raft term. On the embedded engine, the number of times the node has started on its data. */
   readonly term: () => number;
   /** PID of the engine's process; undefined if there is none. */

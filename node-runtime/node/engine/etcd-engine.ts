@@ -172,7 +172,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
     store,
     source: offloaded === undefined ? source : offloadedSource(source, offloaded.store, offloaded.prefix),
     cluster,
-    care: maintenance,
+    maintenance,
     term: () => monitor.current?.term ?? 0,
     pid: () => etcd?.state.pid,
     metricsText: () => etcd?.etcdMetricsText() ?? Promise.resolve(""),

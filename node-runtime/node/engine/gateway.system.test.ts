@@ -26,9 +26,9 @@ test("a non-voting gateway serves with three members, survives the loss of the l
     await write({ p2p: { tls }, node: { id, ...node } });
   };
   for (const member of running.cluster.members) await write(member, {});
-  const place = await running.cluster.addSetup();
-  const gateway = place.id;
-  await write(place, { role: "gateway" });
+  const location = await running.cluster.addSetup();
+  const gateway = location.id;
+  await write(location, { role: "gateway" });
 
   // The gateway reports that it is waiting for members that have not started.
   running.launch(gateway);
@@ -60,7 +60,7 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   assert.equal((await running.expectOk("node-2", `/api/v1/tasks/${submitted.id}`))["status"], submitted.status);
   const payload = '"payload":{"id": 9007199254740993, "__proto__": 1e400}';
   const sent = { method: "POST", headers: { "content-type": "application/json" }, body: `{"type":"odd",${payload}}` };
-  const odd = (await (await fetch(`${place.url}/api/v1/tasks`, sent)).json()) as Task;
+  const odd = (await (await fetch(`${location.url}/api/v1/tasks`, sent)).json()) as Task;
   const read = await (await fetch(`${running.setup("node-2").url}/api/v1/tasks/${odd.id}`)).text();
   assert.ok(read.includes(payload), read);
   await running.put("node-3", "through-a-member", "a");

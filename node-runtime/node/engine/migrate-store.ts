@@ -44,7 +44,7 @@ export async function migrateStore(
     node.stop.throwIfAborted();
     throw error instanceof Error && error.name === "ForeignDataError" ? error : toRestoreError(error);
   });
-  const { note, replaced } = await planSwitch(paths, work, now());
+  const { journal: note, replaced } = await planSwitch(paths, work, now());
   await switchData(paths.dataDirectory, note);
   log.info({ keys, old_data: replaced }, "migrated the data from SQLite to the cluster and verified it");
 }

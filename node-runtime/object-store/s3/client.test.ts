@@ -50,11 +50,11 @@ test("a listing may omit KeyCount and start with an empty page", async (t) => {
     const more = "<IsTruncated>true</IsTruncated><NextContinuationToken>2</NextContinuationToken>";
     response.end(`<ListBucketResult>${more}</ListBucketResult>`);
   };
-  const place = await s3.objectStore();
-  assert.equal(await place.prepare(false), false);
+  const location = await s3.objectStore();
+  assert.equal(await location.prepare(false), false);
   s3.store("full/x.data", Buffer.from("x"));
-  assert.equal(await place.prepare(false), true);
-  assert.equal((await place.list("full")).length, 1);
+  assert.equal(await location.prepare(false), true);
+  assert.equal((await location.list("full")).length, 1);
 });
 
 test("deleting a missing object succeeds, but deleting from a missing bucket fails", async (t) => {
@@ -63,8 +63,8 @@ test("deleting a missing object succeeds, but deleting from a missing bucket fai
   s3.intercept = (_request, response) => {
     sendError(response, 404, code);
   };
-  const place = await s3.objectStore();
-  await place.remove("full/x.json");
+  const location = await s3.objectStore();
+  await location.remove("full/x.json");
   code = "NoSuchBucket";
-  await assert.rejects(place.remove("full/x.json"), { code: "backup-config" });
+  await assert.rejects(location.remove("full/x.json"), { code: "backup-config" });
 });

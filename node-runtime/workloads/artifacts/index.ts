@@ -113,7 +113,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       onError: (error, failures) => {
         if (failures === 1) log.warn({ err: (error as Error).cause ?? error }, `${task} failed and will be retried`);
       },
-      backoffMilliseconds: { first: 200, most: 5_000 },
+      backoffMilliseconds: { initial: 200, max: 5_000 },
     });
     loops.push(loop);
   };

@@ -21,7 +21,7 @@ interface Options {
   environment?: Record<string, string | undefined>;
   binary?: string;
   port?: number;
-  backoff?: { first: number; most: number };
+  backoff?: { initial: number; max: number };
   directory?: string;
 }
 
@@ -41,7 +41,7 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
     config: () => config,
     environment: { PATH: process.env["PATH"], TZ: "UTC", SECRET: "secret", ...rest.environment },
     log,
-    backoff: rest.backoff ?? { first: 10, most: 50 },
+    backoff: rest.backoff ?? { initial: 10, max: 50 },
     stopMilliseconds: 500,
   });
   modelServer.subscribe((state) => {
@@ -186,7 +186,7 @@ test("does not signal a process that reuses a recorded PID", async (t) => {
 
 test("stops processes that outlived a killed node before starting a new one", async (t) => {
   // The first supervisor stands in for the killed node, so it must not restart its process.
-  const first = await prepare(t, { backoff: { first: 600_000, most: 600_000 } });
+  const first = await prepare(t, { backoff: { initial: 600_000, max: 600_000 } });
   await first.modelServer.start();
   const { pid } = await first.become("running");
   assert.ok(pid !== undefined);

@@ -27,6 +27,6 @@ export function startCleanup({ store, log, outOfStep }: Pick<WorkloadContext, "s
       return 0;
     },
     onError: logFirstFailure(log, "cannot remove the documents of a deleted collection; retrying"),
-    backoffMilliseconds: { first: 500, most: 30_000 },
+    backoffMilliseconds: { initial: 500, max: 30_000 },
   });
 }

@@ -90,7 +90,7 @@ export class IndexFollower implements VectorEngine {
         failure.resolve(error);
         this.#fail(error);
       },
-      backoffMilliseconds: { first: 200, most: 5_000 },
+      backoffMilliseconds: { initial: 200, max: 5_000 },
     });
     const error = await countMemory("MiB in memory", () => process.memoryUsage.rss(), caughtUp);
     if (!(error instanceof StoreError)) return;

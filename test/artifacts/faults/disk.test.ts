@@ -80,8 +80,8 @@ test("a flipped byte in the only copy is never served, and pushing the content a
   assert.ok(received.length <= 2 * mebibyte && received.equals(bytes.subarray(0, received.length)));
   await client.reject(503, "UNAVAILABLE", "GET", path, undefined, { range: `bytes=${2 * mebibyte + 900}-` });
   await client.expect(206, "GET", path, undefined, { range: "bytes=0-99" });
-  const { missing, damaged } = (await client.expect(200, "POST", "/api/v1/artifacts/-/scrub")).json;
-  assert.deepEqual([missing, damaged, await client.metric("blocks_missing")], [1, [digest], 1]);
+  const { missing, damaged: corrupted } = (await client.expect(200, "POST", "/api/v1/artifacts/-/scrub")).json;
+  assert.deepEqual([missing, corrupted, await client.metric("blocks_missing")], [1, [digest], 1]);
 
   await until(
     "clients are told to push it",

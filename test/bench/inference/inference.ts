@@ -7,9 +7,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startMockProcess, type MockProcess } from "../../support/mock-ollama/process.ts";
+import { cpuSeconds, readTreeRss, planPinning, type Pinning } from "../processes.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
 import { measurePlacement } from "./placement.ts";
-import { cpuSeconds, readTreeRss, planPinning, type Pinning } from "../processes.ts";
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
 /** Targets; the latencies apply at {@link aimedRate}. */
@@ -213,7 +213,7 @@ async function measureCapacity(pins: Pinning, target: Target, seconds: number): 
   if (pid === undefined) return null;
   const before = await cpuSeconds(pid);
   const began = performance.now();
-  const { answered, perSecond } = await load(pins, {
+  const { answered: responded, perSecond } = await load(pins, {
     ports,
     stream: false,
     seconds,
@@ -224,7 +224,7 @@ async function measureCapacity(pins: Pinning, target: Target, seconds: number): 
   const took = (performance.now() - began) / 1_000;
   return {
     perSecond,
-    perCoreSecond: Math.round(answered / Math.max(used, 0.01)),
+    perCoreSecond: Math.round(responded / Math.max(used, 0.01)),
     // Exclude the generator's startup, during which the proxy is idle.
     busy: Number(Math.min(1, used / Math.min(seconds, took)).toFixed(2)),
   };

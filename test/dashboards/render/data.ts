@@ -56,12 +56,12 @@ export async function queryDashboard(
   const panels = await Promise.all(
     all.filter(isPanel).map(async (panel): Promise<PanelData> => {
       const own = queries.filter((query) => query.from === "panel" && query.panel === panel.id);
-      const answers = own.map(async (query, position): Promise<QueryResult> => {
+      const responses = own.map(async (query, position): Promise<QueryResult> => {
         const legend = (panel.targets as unknown as { legendFormat?: string }[])[position]?.legendFormat ?? "";
         const series = (await runQuery(query)).map((found) => ({ ...found, name: formatLegend(legend, found.labels) }));
         return { refId: query.refId ?? "", series };
       });
-      return { panel, answers: await Promise.all(answers) };
+      return { panel, answers: await Promise.all(responses) };
     }),
   );
   const marks = await Promise.all(

@@ -86,9 +86,9 @@ export function noData({ panel }: PanelData): string {
   return `<div class="nothing">${escape(panel.fieldConfig?.defaults.noValue ?? "No data")}</div>`;
 }
 
-function getStatValues({ panel, answers }: PanelData): StatValue[] {
+function getStatValues({ panel, answers: responses }: PanelData): StatValue[] {
   const field = panel.fieldConfig?.defaults ?? {};
-  const inOrder = answers.flatMap(({ series }) =>
+  const inOrder = responses.flatMap(({ series }) =>
     [...series].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })),
   );
   return inOrder.flatMap(({ name, values }): StatValue[] => {

@@ -17,9 +17,9 @@ type Line = Record<string, string | number>;
 
 /** Renders a `table` panel. */
 export function table(data: PanelData, height: number): string {
-  const { panel, answers } = data;
+  const { panel, answers: responses } = data;
   const organize = panel.transformations?.find(({ id }) => id === "organize")?.options as Organize;
-  const lines = merge(answers);
+  const lines = merge(responses);
   if (lines.length === 0) return noData(data);
   const columns = Object.entries(organize.indexByName)
     .sort(([, a], [, b]) => a - b)
@@ -39,10 +39,10 @@ export function table(data: PanelData, height: number): string {
   return `<table class="data"><tr>${heads.join("")}</tr>${rows.join("")}</table>`;
 }
 
-function merge(answers: PanelData["answers"]): Line[] {
+function merge(responses: PanelData["answers"]): Line[] {
   const lines = new Map<string, Line>();
-  for (const { refId, series } of answers) {
-    const field = answers.length === 1 ? "Value" : `Value #${refId}`;
+  for (const { refId, series } of responses) {
+    const field = responses.length === 1 ? "Value" : `Value #${refId}`;
     for (const { labels, values } of series) {
       const key = JSON.stringify(Object.entries(labels).sort());
       const value = values.at(-1)?.value;

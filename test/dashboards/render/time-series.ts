@@ -25,21 +25,21 @@ const margin = { left: 66, right: 12, top: 6, bottom: 20 };
 
 /** Renders a `timeseries` panel. */
 export function timeSeries(
-  { panel, answers }: PanelData,
+  { panel, answers: responses }: PanelData,
   box: Box,
   shown: TimeRange,
   marks: readonly Annotation[],
 ): string {
   const { unit = "none", decimals } = panel.fieldConfig?.defaults ?? {};
-  const lines = toLines(answers);
+  const lines = toLines(responses);
   const legend = renderLegend(lines, unit, decimals);
   const count = Math.min(lines.length, legendLimit) + (lines.length > legendLimit ? 1 : 0);
   const chart = { width: box.width, height: box.height - (count + 1) * legendLine - 8 };
   return `${renderChart(panel.fieldConfig?.defaults, lines, chart, shown, marks)}${legend}`;
 }
 
-function toLines(answers: PanelData["answers"]): Line[] {
-  return answers
+function toLines(responses: PanelData["answers"]): Line[] {
+  return responses
     .flatMap(({ series }) => series)
     .filter(({ values }) => values.some(({ value }) => Number.isFinite(value)))
     .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }))

@@ -35,13 +35,13 @@ interface Parsed {
 const [first, , balancer, grafana] = fullPlan.services;
 assert.ok(first && balancer && grafana);
 
-function render(plan: ServicePlan, made = materials): string {
-  const { files, main } = swarmStack(plan, made, requests);
+function render(plan: ServicePlan, created = materials): string {
+  const { files, main } = swarmStack(plan, created, requests);
   return files.find(({ path }) => path === main)?.text ?? "";
 }
 
-function read(plan: ServicePlan, made = materials): Parsed {
-  return parse(render(plan, made), { maxAliasCount: 0 }) as Parsed;
+function read(plan: ServicePlan, created = materials): Parsed {
+  return parse(render(plan, created), { maxAliasCount: 0 }) as Parsed;
 }
 
 describe("a plan with all features", () => {
@@ -87,8 +87,8 @@ describe("a plan with all features", () => {
 });
 
 describe("names of configs and secrets", () => {
-  const named = (plan: ServicePlan, made = materials) =>
-    Object.values({ ...read(plan, made).configs, ...read(plan, made).secrets }).map(({ name }) => name);
+  const named = (plan: ServicePlan, created = materials) =>
+    Object.values({ ...read(plan, created).configs, ...read(plan, created).secrets }).map(({ name }) => name);
   const withContent = (text: string): ServicePlan => {
     const files = [{ directory: "/etc/quorumkit", files: [{ name: "a", content: { text, secret: true } }] }];
     return { ...fullPlan, services: [{ ...first, files }] };

@@ -2,7 +2,7 @@
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import type { types } from "@pulumi/kubernetes";
-import { type ClusterSpec, leastStopSeconds } from "@quorumkit/schema";
+import { type ClusterSpec, minStopDelaySeconds } from "@quorumkit/schema";
 import { isClustered } from "../../../plan/clustered.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
@@ -96,7 +96,7 @@ function probes(node: PlannedNode) {
 /** Returns the preStop hook. A single member has nothing to transfer. */
 function planLifecycle(spec: ClusterSpec, { role }: PlannedNode): types.input.core.v1.Lifecycle | undefined {
   // Wait until Services have removed the gateway, so that no new requests arrive when it stops.
-  if (role === "gateway") return { preStop: { sleep: { seconds: leastStopSeconds } } };
+  if (role === "gateway") return { preStop: { sleep: { seconds: minStopDelaySeconds } } };
   if (!isClustered(spec)) return undefined;
   const grace = `${toSeconds(spec.target.kubernetes.stopTimeout)}s`;
   const command = ["quorumkit-node", "pre-stop", ...configArguments("$POD_NAME"), "--grace-period", grace];

@@ -104,7 +104,7 @@ export class FormingNode {
     registerErrorHandlers(this.#app);
     formationRoutes(this.#app, {
       formation: this.formation,
-      gate: new PeerAuthenticator(signer, now),
+      authenticator: new PeerAuthenticator(signer, now),
       config: () => this.config,
       membership: () => this.membership,
       version: "0.0.0-test",
@@ -185,7 +185,7 @@ export async function joinOnce({ client, config }: FormingNode, url: string): Pr
       method: "POST",
       path: formationPaths.join,
       body,
-      answer: joinResponse,
+      schema: joinResponse,
       timeoutMilliseconds: 60_000,
     });
     return "joined";

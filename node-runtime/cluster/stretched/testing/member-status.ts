@@ -22,7 +22,7 @@ export function createPoll(members: Readonly<Record<string, Partial<MemberReport
     revision: 1,
     sizeBytes: 1,
     roundTripMilliseconds: 1,
-    complaints: [],
+    errors: [],
     error: null,
     ...changes,
   }));

@@ -59,7 +59,7 @@ export async function forceSingle(node: LocalNode): Promise<ForceSingleResult> {
     await finishSwitch(paths.dataDirectory);
     for (const path of await findLeftovers(paths)) await rm(path, { recursive: true, force: true });
     const surviving = await buildNewCluster(node, plan, work);
-    const { note, replaced } = await planSwitch(paths, work, Date.now());
+    const { journal: note, replaced } = await planSwitch(paths, work, Date.now());
     await switchData(paths.dataDirectory, note);
     report(`${plan.name} is now the only member`);
     return { moved_to: replaced ?? paths.dataDirectory, ...surviving };

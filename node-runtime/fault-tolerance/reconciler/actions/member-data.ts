@@ -58,7 +58,7 @@ export async function hasPartialData(config: NodeConfig): Promise<boolean> {
 export async function scheduleReset(config: NodeConfig, now: number): Promise<string | null> {
   const paths = getDataPaths(config);
   await finishSwitchIfStopped(paths);
-  const { note, replaced } = await planSwitch(paths, createWorkPaths(paths, "etcd"), now);
+  const { journal: note, replaced } = await planSwitch(paths, createWorkPaths(paths, "etcd"), now);
   if (replaced === null) return null;
   // An empty node refuses to start next to the working copy of an interrupted restore.
   const leftovers = (await findLeftovers({ ...paths, walDirectory: undefined })).map((from) => ({

@@ -55,7 +55,7 @@ const executors: Readonly<Record<BuiltInAction, Executor>> = {
     const { revision, compactRevision } = await store.status();
     const target = revision - keptRevisions;
     if (target <= compactRevision) return "there is no history to compact";
-    await (node.engine()?.care ?? store).compact(target);
+    await (node.engine()?.maintenance ?? store).compact(target);
     return `compacted the history up to revision ${target}`;
   },
   defragment: async (node, _step, signal) => {
@@ -80,7 +80,7 @@ async function transferLeadership(node: FaultToleranceSources, { successor }: St
 }
 
 function getMaintenance(node: FaultToleranceSources): EtcdMaintenance {
-  const maintenance = node.engine()?.care;
+  const maintenance = node.engine()?.maintenance;
   if (maintenance === undefined) throw new Error("this node has no managed etcd");
   return maintenance;
 }

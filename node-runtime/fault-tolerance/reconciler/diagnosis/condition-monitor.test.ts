@@ -21,7 +21,7 @@ function report(name: string, changes: Partial<MemberReport> = {}): MemberReport
     revision: 10,
     sizeBytes: 1_000,
     version: "3.6.5",
-    complaints: [],
+    errors: [],
     roundTripMilliseconds: 1,
     error: null,
     ...changes,
@@ -77,11 +77,7 @@ test("the leader reports a persistent condition as a metric and clears it once r
   let reports = [report("node-1"), report("node-2"), report("node-3")];
   const { metrics, check } = createMonitor(() => createCluster(reports));
   assert.deepEqual(await check(), []);
-  reports = [
-    report("node-1", { complaints: ["alarm:NOSPACE "] }),
-    report("node-2"),
-    report("node-3", { raftIndex: 10 }),
-  ];
+  reports = [report("node-1", { errors: ["alarm:NOSPACE "] }), report("node-2"), report("node-3", { raftIndex: 10 })];
   assert.deepEqual(await check(), ["resource-exhaustion cluster"]);
   assert.deepEqual(await check(), ["resource-exhaustion cluster", "slow-follower node-3"]);
   const text = await metrics.text();
@@ -107,6 +103,6 @@ test("without a leader, every node reports the lost quorum; a follower reports n
   let cluster = createCluster([report("node-1"), report("node-2", { reachable: false, healthy: false })], null);
   const { check } = createMonitor(() => cluster);
   assert.deepEqual([await check(), await check()], [[], ["quorum-lost cluster"]]);
-  cluster = createCluster([report("node-1", { complaints: ["NOSPACE"] }), report("node-2")], "node-2");
+  cluster = createCluster([report("node-1", { errors: ["NOSPACE"] }), report("node-2")], "node-2");
   assert.deepEqual(await check(), []);
 });

@@ -38,12 +38,12 @@ export class FactsReader {
 
   async read(): Promise<HealthFacts> {
     const { nodeId, loop, engines, now } = this.#sources;
-    const { care: maintenance, cluster } = this.#sources.engine() ?? {};
-    const engine = maintenance?.probe() ?? { state: "ended" };
+    const { maintenance, cluster } = this.#sources.engine() ?? {};
+    const engine = maintenance?.probe() ?? { state: "exited" };
     const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
       this.#store(),
       this.#p2p(),
-      engine.state === "answers" ? this.#database(maintenance) : unknownDatabase,
+      engine.state === "responsive" ? this.#database(maintenance) : unknownDatabase,
     ]);
     const view = this.#detection.view();
     const voters = cluster?.latestPoll?.reports.filter(({ member }) => !member.learner) ?? [];

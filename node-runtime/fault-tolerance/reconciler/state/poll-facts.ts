@@ -31,7 +31,7 @@ export function buildClusterFacts({ cluster, poll, nodeId, at, quotaBytes }: Loc
       voter: !report.member.learner,
       stopping: stopping.includes(getMemberName(report.member)),
       hasLeader: report.leaderId !== null,
-      errors: report.complaints,
+      errors: report.errors,
     }));
   const own = { phase: "ready", ready: true, role, leader, term, members, quorum: poll?.quorum ?? null };
   const nodes = entries

@@ -302,14 +302,14 @@ test("an allowed origin passes the preflight and can read responses and errors",
       });
     const preflight = await sendPreflight(origin);
     assert.equal(preflight.headers.get("access-control-allow-headers"), wanted);
-    const answers = [
+    const responses = [
       preflight,
       await post(gateway, path, chat, { origin, authorization: `Bearer ${key}` }),
       await post(gateway, path, chat, { origin }),
       await sendPreflight("https://elsewhere.example"),
     ];
     assert.deepEqual(
-      answers.map(({ status, headers }) => [status, headers.get("access-control-allow-origin")]),
+      responses.map(({ status, headers }) => [status, headers.get("access-control-allow-origin")]),
       [
         [204, origin],
         [200, origin],

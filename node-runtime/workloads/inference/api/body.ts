@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
 import { zstdDecompressSync } from "node:zlib";
 import type { FastifyInstance, FastifyRequest } from "fastify";
-import { describeJsonFault } from "@quorumkit/schema";
+import { describeJsonSyntaxError } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth, checkShape } from "../../../http/json-body.ts";
@@ -162,7 +162,7 @@ export function parseBody(given: unknown): { received: ReceivedBody; fields: Fie
   const value = parseJson(text);
   if (value === undefined) {
     const measured = withoutImages === body.bytes ? "" : " (counted without images)";
-    throw new ApiProblem("invalid-request", `the body is not valid JSON: ${describeJsonFault(text)}${measured}`);
+    throw new ApiProblem("invalid-request", `the body is not valid JSON: ${describeJsonSyntaxError(text)}${measured}`);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${describeType(value)}`);

@@ -73,9 +73,9 @@ export class BackoffTable {
    * @param limits in milliseconds
    * @returns the wait, in milliseconds
    */
-  failed(key: string, { first, most }: { first: number; most: number }): number {
+  failed(key: string, { initial, max }: { initial: number; max: number }): number {
     const failures = (this.#entries.get(key)?.failures ?? 0) + 1;
-    const wait = Math.min(first * 2 ** (failures - 1), most);
+    const wait = Math.min(initial * 2 ** (failures - 1), max);
     this.#entries.set(key, { failures, dueAt: this.#now() + wait });
     return wait;
   }

@@ -18,7 +18,7 @@ interface PreloaderOptions extends Pick<InferenceContext, "settings" | "fleet" |
 
 /** A model that expires later than this counts as pinned in memory. */
 const pinnedThresholdMilliseconds = 24 * 3_600_000;
-const retryMilliseconds = { first: 1_000, most: 60_000 };
+const retryMilliseconds = { initial: 1_000, max: 60_000 };
 
 export class Preloader {
   readonly #options: PreloaderOptions;

@@ -271,11 +271,11 @@ export class ModelReplicator {
     );
   }
 
-  #backoffFor(error: unknown): { first: number; most: number } {
+  #backoffFor(error: unknown): { initial: number; max: number } {
     // Every retry would pull the entire model in vain.
-    if (error instanceof VersionMismatchError) return { first: Infinity, most: Infinity };
+    if (error instanceof VersionMismatchError) return { initial: Infinity, max: Infinity };
     const { settings, retryMilliseconds = defaultRetryMilliseconds } = this.#options;
-    return { first: retryMilliseconds, most: settings().redundancy.updateInterval };
+    return { initial: retryMilliseconds, max: settings().redundancy.updateInterval };
   }
 
   #trackUnhealthy(backends: readonly Backend[]): void {

@@ -294,7 +294,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     },
     guard: new Guard({ security: config.security, credentials, boundToLoopback: true }, now),
     audit: new AuditLog({ nodeId, settings: () => config.security.audit, log, now }),
-    formation: { gate: new PeerAuthenticator(signer, now) },
+    formation: { authenticator: new PeerAuthenticator(signer, now) },
   };
   registerRequestHooks(app, deps as unknown as AppDeps);
   const fleet = testFleet(options.backends);

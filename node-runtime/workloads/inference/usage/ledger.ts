@@ -64,7 +64,7 @@ export class UsageLedger {
     this.#loop ??= new Loop({
       round: () => this.flush().then(() => flushMilliseconds),
       onError: logFirstFailure(this.#options.log, "cannot save the usage of API keys; it is kept in memory until then"),
-      backoffMilliseconds: { first: 1_000, most: flushMilliseconds },
+      backoffMilliseconds: { initial: 1_000, max: flushMilliseconds },
     });
   }
 

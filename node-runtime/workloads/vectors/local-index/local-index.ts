@@ -70,7 +70,7 @@ export class LocalIndex {
       onError: (error) => {
         this.#context.report({ type: "warning", message: `index maintenance failed: ${(error as Error).message}` });
       },
-      backoffMilliseconds: { first: 1_000, most: 60_000 },
+      backoffMilliseconds: { initial: 1_000, max: 60_000 },
     });
     this.#maintenance.wake();
   }

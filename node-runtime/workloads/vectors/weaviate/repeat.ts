@@ -20,7 +20,7 @@ export async function repeat(
       warnAt = performance.now() + 30_000;
       log.warn({ err: error }, `cannot ${action}; retrying`);
     },
-    backoffMilliseconds: { first: pauseMilliseconds, most: maxBackoff },
+    backoffMilliseconds: { initial: pauseMilliseconds, max: maxBackoff },
   });
   await once(signal, "abort");
   await loop.close();
