@@ -3,7 +3,7 @@ import { chmod, mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { OutputFile, OutputFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
 import { readIfExists, writeFileAtomically } from "@quorumkit/components/internal/provider/core/files.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /** Subdirectory of the output that holds the secrets and certificates that are generated once. */

@@ -1,6 +1,6 @@
 /** The cluster spec: the value of `quorumkit:cluster` in a stack file, and the args of the components. */
 import { isMap, layer } from "./kit/maps.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { autoscaling } from "./concerns/autoscaling.ts";
 import { loadBalancer } from "./concerns/load-balancer.ts";
 import { observability } from "./concerns/observability.ts";

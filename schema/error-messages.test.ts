@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { z } from "zod";
+import * as z from "zod";
 import { clusterSpecSchema } from "./cluster-spec.ts";
 import { describeIssues, describeProblem, isSecret } from "./kit/problems.ts";
 import { fromWire, wirePath } from "./kit/naming.ts";

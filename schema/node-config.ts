@@ -1,5 +1,5 @@
 /** The node config: the file that `quorumkit-node start --config` reads, generated from a cluster spec or written by hand. */
-import { z } from "zod";
+import * as z from "zod";
 import { implicitDefaults } from "./implicit-values.ts";
 import { cluster } from "./concerns/cluster.ts";
 import { multiRegion } from "./concerns/multi-region.ts";

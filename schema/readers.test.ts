@@ -1,7 +1,7 @@
 /** Checks that option metadata matches how the code uses each option. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { z } from "zod";
+import * as z from "zod";
 import { clusterSpecSchema } from "./cluster-spec.ts";
 import { wirePath } from "./kit/naming.ts";
 import { listOptions, unwrap } from "./kit/walk.ts";

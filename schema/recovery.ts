@@ -1,5 +1,5 @@
 /** The JSON output of `quorumkit-node recover`, from which `quorumkit recover` takes its facts and findings. */
-import { z } from "zod";
+import * as z from "zod";
 
 /** `recover inspect`. */
 export const inspectResult = z.discriminatedUnion("state", [

@@ -1,5 +1,5 @@
 /** What a member reports about the workload's data outside the Raft log. Nodes, the provider and the CLI share it. */
-import { z } from "zod";
+import * as z from "zod";
 
 export interface Redundancy {
   /** Copies that this member should hold and does not. Null if it does not know yet, which counts as missing. */

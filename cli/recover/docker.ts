@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { dockerName } from "@quorumkit/components/internal/plan/docker-host.ts";
 import { inspectContainer, runDocker } from "@quorumkit/components/internal/provider/docker/docker-cli.ts";
 import { type CommandOutput, configOptions, oneOffLabel, type Platform, type WaitOptions } from "./platform.ts";

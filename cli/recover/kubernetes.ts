@@ -1,7 +1,7 @@
 /** Recovery operations on Kubernetes, through the provider's API client. */
 import { randomBytes } from "node:crypto";
 import { PassThrough } from "node:stream";
-import { z } from "zod";
+import * as z from "zod";
 import { selectorLabels } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import { connectKubernetes, loadKubeConfig } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";

@@ -1,5 +1,5 @@
 /** Derives a one-off pod for a member from the pod template of its StatefulSet. Pure. */
-import { z } from "zod";
+import * as z from "zod";
 import { configOptions, oneOffLabel } from "./platform.ts";
 
 /** The name of the node's container in a member's pod. */

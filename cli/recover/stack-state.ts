@@ -3,7 +3,7 @@
  * describes clusters that another program creates with the components.
  */
 import { isMap } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesConnectionSchema } from "@quorumkit/components/internal/resources/host/inputs/kubernetes.ts";
 import { memberInput } from "@quorumkit/components/internal/provider/kubernetes/members.ts";
 import { secretSignature, signatureKey } from "@quorumkit/components/internal/provider/core/values.ts";

@@ -1,7 +1,7 @@
 /** Validates the args of the AWS components. */
 import * as pulumi from "@pulumi/pulumi";
 import { describeProblem, type Problem, validate, type ClusterSpec, type Region } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { anyArg, requirePlain } from "../plan/args/plain.ts";
 import { isOutput, mustBePlain, problemsError } from "../plan/args/problems.ts";
 import { mapLeaves } from "../plan/args/leaves.ts";

@@ -1,5 +1,5 @@
 /** Node statistics for operators: `/admin/stats` and `/admin/slow-queries`. */
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { readShardLayout, shardDistribution } from "../workloads/shard-layout.ts";
 import { type App, type AppDeps, getAdminContext, getCluster } from "./deps.ts";

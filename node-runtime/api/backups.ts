@@ -6,7 +6,7 @@ import {
   drillResult,
   latestResponse,
 } from "@quorumkit/schema/internal/node-api/backups.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { getCopyStatuses, readBackupStatus } from "../backup/status.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";

@@ -1,7 +1,7 @@
 /** Membership and leadership changes: `POST /api/v1/cluster/*`, with aliases under `/admin/cluster`. */
 import { memberResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { hostAndPortPattern } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/membership/members.ts";
 import { problemResponses } from "../http/problem.ts";

@@ -6,7 +6,7 @@ import {
   membersResponse,
 } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { isLagging, redundancyCheck } from "../cluster/membership/member-views.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeFaultTolerance } from "../cluster/membership/quorum.ts";

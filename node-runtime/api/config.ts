@@ -1,7 +1,7 @@
 /** Routes that show the node's config without secrets, reload it, and reset a section to its defaults. */
 import { reloadResponse, configResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { nodeConfigSchema, toWire, withoutSecrets } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { toFileOrList } from "../config/load.ts";
 import { getRedactedReloadError, type ReloadResult } from "../config/live-config.ts";
 import { ConfigError } from "../config/problems.ts";

@@ -1,7 +1,7 @@
 /** Routes for the progress of each member: consensus state, replication lag and joins in progress. */
 import { consensusResponse, consensusRole, replicationResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { isLagging } from "../cluster/membership/member-views.ts";
 import { computeRaftLag } from "../cluster/stats.ts";
 import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/members.ts";

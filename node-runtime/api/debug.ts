@@ -1,5 +1,5 @@
 /** `/api/debug/raft_log`: the retained revisions, together with the Raft indexes. */
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../http/problem.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
 import { type App, type AppDeps, getCluster } from "./deps.ts";

@@ -1,5 +1,5 @@
 /** Routes for cluster events, current conditions, and the findings and actions of `quorumkit-node recover`. */
-import { z } from "zod";
+import * as z from "zod";
 import { readBackupStatus } from "../backup/status.ts";
 import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
 import { problemResponses } from "../http/problem.ts";

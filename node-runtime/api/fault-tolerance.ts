@@ -1,7 +1,7 @@
 /** Routes that report the fault tolerance state of this node, and enable or disable it. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import type { DisruptionRecord } from "../cluster/disruption-budget.ts";
 import { withTimeout } from "../common/phases.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";

@@ -2,7 +2,7 @@
 import { statfs } from "node:fs/promises";
 import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
 import { dbResponse, detailedResponse, resourcesResponse } from "@quorumkit/schema/internal/node-api/node.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { type App, type AppDeps, getCluster } from "./deps.ts";
 import { runAllChecks, evaluateLiveness, worstStatus } from "./health-evaluation.ts";

@@ -1,7 +1,7 @@
 /** `/debug/pprof/heapsnapshot`: V8's whole heap. It contains the node's secrets, and taking it pauses the node. */
 import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { formatSize } from "../common/format-size.ts";
 import { createTemporaryDirectory, NoTemporarySpaceError } from "../common/temporary-files.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";

@@ -1,6 +1,6 @@
 /** `/api/v1/load`: the node's load over the last few minutes. */
 import { loadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { intervalSeconds, type LoadSample, type LoadSampler, windowSeconds } from "../load/sampler.ts";
 import type { App } from "./deps.ts";

@@ -1,5 +1,5 @@
 /** `POST /api/v1/auth/login`: exchanges a password for a token. */
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { App, AppDeps } from "./deps.ts";
 

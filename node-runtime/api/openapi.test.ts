@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import type { SystemName } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { describedSystems, openApiFile, generateOpenApi } from "../../toolchain/release/codegen/write-openapi.ts";
 

@@ -1,5 +1,5 @@
 /** Peer-to-peer status: `/api/v1/p2p/{peers,bootstrap,status}`. */
-import { z } from "zod";
+import * as z from "zod";
 import { loadRecord } from "../p2p/load-records.ts";
 import type { P2pView } from "../p2p/view.ts";
 import type { App } from "./deps.ts";

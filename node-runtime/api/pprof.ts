@@ -1,6 +1,6 @@
 /** `/debug/pprof/…`: the profiles of `/api/debug/profile`, at the paths and in the format that `go tool pprof` expects. */
 import type { FastifyReply } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { App } from "./deps.ts";
 import { heapSnapshotPath } from "./heap-snapshot.ts";

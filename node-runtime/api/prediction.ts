@@ -1,7 +1,7 @@
 /** Performance and predicted failures of this node: `/api/v1/metrics/{prediction,performance}`. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { detectorNames, signalNames } from "../fault-tolerance/types.ts";
 import { problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";

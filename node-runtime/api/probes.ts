@@ -2,7 +2,7 @@
 import { readyResponse, healthResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { describeBacklog, hasAllCopies, toRedundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { isLastResort } from "../cluster/membership/member-views.ts";
 import { readProgress } from "../common/progress.ts";
 import { type App, type AppDeps, getCluster, getRedundancy } from "./deps.ts";

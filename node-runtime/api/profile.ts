@@ -3,7 +3,7 @@ import type { HeapProfiler, Profiler as CpuProfiler } from "node:inspector";
 import type { Session } from "node:inspector/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyReply } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import { createClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import { sendJson } from "../http/send-json.ts";

@@ -3,7 +3,7 @@ import { Readable } from "node:stream";
 import { overviewSchema, positionSchema, regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { regionChecks } from "@quorumkit/schema";
 import type { FastifyReply } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import { onTerminate, terminateRequest } from "../http/access/open-requests.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import { digestReplicatedKeys } from "../regions/replicated-keys.ts";

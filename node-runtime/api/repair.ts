@@ -5,7 +5,7 @@
 import { checksumResponse, integrityResponse, quorumResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import type { IntegrityReport } from "../cluster/integrity.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeQuorumShortfall } from "../cluster/membership/quorum.ts";

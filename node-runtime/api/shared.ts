@@ -1,6 +1,6 @@
 /** Schemas and helpers that several route files share. */
 import type { memberResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import { type Member, formatEtcdId } from "../cluster/membership/members.ts";
 import type { AppDeps } from "./deps.ts";

@@ -1,7 +1,7 @@
 /** Node status, node list and version: `/api/status`, `/api/v1/nodes`, `/api/v1/version`. */
 import { statusResponse, versionResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { nodesResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemResponses } from "../http/problem.ts";

@@ -1,6 +1,6 @@
 /** The cluster's timeline. It is kept in the store but not in backups, so a restore starts a new timeline. */
 import { randomBytes } from "node:crypto";
-import { z } from "zod";
+import * as z from "zod";
 import { StoreUnavailableError } from "../store/errors.ts";
 import type { Operation, Store } from "../store/store.ts";
 

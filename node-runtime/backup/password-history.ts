@@ -1,5 +1,5 @@
 /** The backup passwords that a node has had. The previous one is needed once more, to open the keys during a rotation. */
-import { z } from "zod";
+import * as z from "zod";
 import { getCredentialPath, readStoredCredential } from "../cluster/credential-rotation/shared-secret.ts";
 import { writeJsonDurably } from "../cluster/durable-file.ts";
 import { Mutex } from "../common/mutex.ts";

@@ -1,7 +1,7 @@
 /** The cluster's backup status: a single record in the store, written by the nodes that create and verify backups. */
 import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { Logger } from "pino";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { ClusterEvent } from "../cluster/events/event.ts";
 import type { Entry, Store } from "../store/store.ts";

@@ -1,6 +1,6 @@
 /** The balancer's config file, which components/services/load-balancer generates. */
 import { parseDuration, systemNames, validateWire, type Model } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { readConfigFile } from "../config/file.ts";
 import { ConfigError } from "../config/problems.ts";
 

@@ -1,7 +1,7 @@
 /** Converts nginx's records of sampled requests to spans. components/services/load-balancer/tracing.ts defines the format. */
 import { METHODS } from "node:http";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { statusAttributes } from "../common/spans.ts";
 import type { FinishedSpan } from "../tracing/tracer.ts";
 

@@ -1,6 +1,6 @@
 /** Operational commands: backups, restores, monitoring and recovery. */
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { z } from "zod";
+import * as z from "zod";
 import type { BackupsCommand } from "./backups.ts";
 import type { MonitorOptions } from "./monitor/monitor.ts";
 import {

@@ -1,7 +1,7 @@
 /** `regions …`: needs only the URL of one reachable region and the admin token, not Pulumi or cloud access. */
 import { readFile } from "node:fs/promises";
 import { overviewSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
 import { CallError, RegionHttpClient } from "../regions/http-client.ts";

@@ -1,7 +1,7 @@
 /** Tracks the clock skew between this node and its peers. A node whose clock is out of sync uses the median time instead. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { BrokenCircuitError } from "cockatiel";
-import { z } from "zod";
+import * as z from "zod";
 import type { HealthCheck } from "../common/health-check.ts";
 import { Loop } from "../common/loop.ts";
 import type { Retrier } from "../common/retrier.ts";

@@ -3,7 +3,7 @@
  * (recovery_timeout). The key then remains for healing_interval so that the cluster can settle. The key's revision is a
  * fencing token: the holder can check at any time whether it still holds the budget.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { Entry, Store } from "../store/store.ts";
 import { parseRecord } from "./presence/records.ts";

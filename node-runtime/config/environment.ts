@@ -1,6 +1,6 @@
 /** Environment variable overrides for the config file. Each option's `env` names its variables and its schema gives the type. */
 import { listOptions, nodeConfigSchema, type OptionNode, show, snakeCase, typeOf, wirePath } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import type { LocatedProblem } from "./problems.ts";
 
 export interface EnvironmentOverlay {

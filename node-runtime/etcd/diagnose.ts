@@ -1,6 +1,6 @@
 /** Relays etcd's output to the node's log and uses it to diagnose why etcd exited. */
 import type { Logger } from "pino";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { maxLineLength, type ProcessExit } from "../process/child-process.ts";
 import { EtcdError, type EtcdErrorCode } from "./errors.ts";

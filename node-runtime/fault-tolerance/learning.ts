@@ -1,7 +1,7 @@
 /** Learned healing success rates and baselines, and the checkpoint file that persists them across restarts. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { ignoreMissing, replaceFile } from "../common/files.ts";
 
 /** Decayed counts of attempts and successes. Stored in the checkpoint. */

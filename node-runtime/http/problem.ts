@@ -1,5 +1,5 @@
 /** Errors of the API: RFC 9457 problem documents with a stable code. */
-import { z } from "zod";
+import * as z from "zod";
 
 interface ProblemType {
   status: number;

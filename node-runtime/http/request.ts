@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { FastifyBaseLogger, FastifyRequest as Request, FastifySchema } from "fastify";
 import type { Bindings, ChildLoggerOptions } from "pino";
-import { z } from "zod";
+import * as z from "zod";
 import type { Span } from "../common/spans.ts";
 import type { PrincipalLimits } from "./access/principal-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";

@@ -1,5 +1,5 @@
 /** The load and health records that nodes gossip. They are routing hints, never a basis for membership or ownership. */
-import { z } from "zod";
+import * as z from "zod";
 
 /** Maximum record size. A full record is about 300 bytes. */
 export const recordLimitBytes = 1024;

@@ -5,7 +5,7 @@ import {
   regionStatusSchema,
   overviewSchema,
 } from "@quorumkit/schema/internal/node-api/regions.ts";
-import { z } from "zod";
+import * as z from "zod";
 
 export const regionsPath = "/api/v1/regions";
 

@@ -4,7 +4,7 @@
  *
  * The phase has its own key, because a change of the region's state would reject the writes in flight.
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { Store } from "../store/store.ts";
 import { putHeartbeat, type VersionedState, writeState } from "./state.ts";
 

@@ -1,7 +1,7 @@
 /** A region's state, kept in its own store. This key's revision fences every client write and every replicated write. */
 import { randomBytes } from "node:crypto";
 import { positionSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { Compare, Operation, Store } from "../store/store.ts";
 import type { Position } from "./schemas.ts";
 

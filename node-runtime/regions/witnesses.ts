@@ -3,7 +3,7 @@
  * API.
  */
 import { drillSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { RegionSettings } from "./settings.ts";
 import { CallError, type RegionHttpClient } from "./http-client.ts";
 import { type Drill, type PrimaryRecord, primaryRecordSchema } from "./schemas.ts";

@@ -1,7 +1,7 @@
 /** A sample of the generated requests. The system part `overload` sends more, at their full size. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { z } from "zod";
+import * as z from "zod";
 import { configure, findFault, listCases, send, systems } from "../../test/overload/systems.ts";
 import { Random, testSeed } from "../../test/support/random.ts";
 import { startTestNode } from "../node/testing/in-process-node.ts";

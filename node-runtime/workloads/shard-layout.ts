@@ -1,6 +1,6 @@
 /** Combines a workload's shards with the cluster's nodes, for the admin routes. */
 import { nodeStatus } from "@quorumkit/schema/internal/node-api/cluster.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { AdminContext } from "./module.ts";
 
 export const shardDistribution = z.record(z.string(), z.object({ shards: z.int(), status: nodeStatus }));

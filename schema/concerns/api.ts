@@ -1,5 +1,5 @@
 /** Options for a node's HTTP API. It listens on the loopback address by default. */
-import { z } from "zod";
+import * as z from "zod";
 import { host } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";

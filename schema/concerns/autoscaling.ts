@@ -1,5 +1,5 @@
 /** Options for autoscaling. Only gateways scale, because members vote and must change one at a time. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";

@@ -1,5 +1,5 @@
 /** Options for off-node backups and on-node recovery. */
-import { z } from "zod";
+import * as z from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";

@@ -1,5 +1,5 @@
 /** Options that describe a node's cluster and its peers. */
-import { z } from "zod";
+import * as z from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, dnsLabel, port, token } from "../kit/string-formats.ts";

@@ -1,5 +1,5 @@
 /** Options for the engine that stores membership, leadership and task state: SQLite on one host, etcd on several. */
-import { z } from "zod";
+import * as z from "zod";
 import { etcdUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";

@@ -1,5 +1,5 @@
 /** Options for recovery from the loss of a region. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { cron } from "../kit/string-formats.ts";

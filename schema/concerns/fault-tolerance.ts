@@ -1,5 +1,5 @@
 /** Options for fault tolerance. All of them can be hot-reloaded. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 

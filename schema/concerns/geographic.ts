@@ -1,5 +1,5 @@
 /** Options for routing reads to the closest region. The global stack creates the records. */
-import { z } from "zod";
+import * as z from "zod";
 import { option, section } from "../kit/option.ts";
 
 const strategy = () => z.enum(["closest_region", "least_loaded_region"]);

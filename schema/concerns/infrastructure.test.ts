@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { z } from "zod";
+import * as z from "zod";
 import { durationBounds, parseDuration } from "../kit/duration.ts";
 import { validateWire } from "../kit/validate.ts";
 import { defaultOf, isOptional, listOptions } from "../kit/walk.ts";

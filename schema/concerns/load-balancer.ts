@@ -1,5 +1,5 @@
 /** Options for the load balancer. */
-import { z } from "zod";
+import * as z from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";

@@ -1,5 +1,5 @@
 /** Options for a node's metrics, logs and traces, and for their collection. */
-import { z } from "zod";
+import * as z from "zod";
 import { host } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";

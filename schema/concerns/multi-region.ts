@@ -1,5 +1,5 @@
 /** Node options that describe the cluster's other regions. The plan derives them from the spec's `regions`. */
-import { z } from "zod";
+import * as z from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, bucketName, dnsLabel, token } from "../kit/string-formats.ts";

@@ -1,5 +1,5 @@
 /** Options for a node's inbound connections and its outbound connections to nodes and backends. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";

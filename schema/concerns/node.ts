@@ -1,5 +1,5 @@
 /** Options for a node's identity, role and location. */
-import { z } from "zod";
+import * as z from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { dnsLabel, labelValue } from "../kit/string-formats.ts";

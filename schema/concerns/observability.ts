@@ -1,5 +1,5 @@
 /** Options for Prometheus, alerts, Alertmanager, Grafana and the exporters. None of them is part of a node config. */
-import { z } from "zod";
+import * as z from "zod";
 import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets, type TargetKind } from "../kit/option.ts";

@@ -2,7 +2,7 @@
  * Options for the libp2p host: discovery, join requests, gossip and block transfer. It never handles membership or durable
  * state.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { portPattern } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, multiaddr, port } from "../kit/string-formats.ts";

@@ -1,5 +1,5 @@
 /** Options for the location of a cluster's nodes. A node config has its own location under `node`. */
-import { z } from "zod";
+import * as z from "zod";
 import { option, section } from "../kit/option.ts";
 import { nodeLabels, topologyName } from "./node.ts";
 

@@ -1,5 +1,5 @@
 /** Options for the shared DNS name that routes clients to a region. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { dnsLabel } from "../kit/string-formats.ts";

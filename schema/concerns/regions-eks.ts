@@ -1,5 +1,5 @@
 /** Options for the EKS cluster that a region's stack creates. */
-import { z } from "zod";
+import * as z from "zod";
 import { isMap, layer, mapAt } from "../kit/maps.ts";
 import { option, section } from "../kit/option.ts";
 import { matching } from "../kit/matching.ts";

@@ -1,5 +1,5 @@
 /** Options for the regions and clouds of a cluster, and for the loss of a region. */
-import { z } from "zod";
+import * as z from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";

@@ -1,5 +1,5 @@
 /** Retired options for replicating workload data. The engine always replicates synchronously. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { topologyName } from "./node.ts";

@@ -1,5 +1,5 @@
 /** Options for bootstrapping a new cluster from a backup. */
-import { z } from "zod";
+import * as z from "zod";
 import { option, section } from "../kit/option.ts";
 import { time, timeOrLatest } from "../kit/string-formats.ts";
 import { matching } from "../kit/matching.ts";

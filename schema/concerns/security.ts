@@ -1,5 +1,5 @@
 /** Options for API security: authentication, authorization, audit logging and TLS policy. */
-import { z } from "zod";
+import * as z from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { absolutePath, cidr, lowerCaseName, repositoryPatterns, time, token } from "../kit/string-formats.ts";

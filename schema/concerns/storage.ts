@@ -1,5 +1,5 @@
 /** Options for a node's data directories, size limits and database. Acknowledged writes survive a power failure regardless. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";

@@ -1,5 +1,5 @@
 /** Options shared by all targets: how long `pulumi up` waits, and what a destroy keeps. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, type TargetKind } from "../kit/option.ts";
 

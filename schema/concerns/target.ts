@@ -1,5 +1,5 @@
 /** Options for the deployment targets. None of them is part of a node config. */
-import { z } from "zod";
+import * as z from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, targetKinds } from "../kit/option.ts";

@@ -1,5 +1,5 @@
 /** A reusable TLS section, used for the API, node-to-node traffic and external etcd endpoints. */
-import { z } from "zod";
+import * as z from "zod";
 import { option, type OptionDetails, section, type SectionDetails } from "../kit/option.ts";
 import { absolutePath } from "../kit/string-formats.ts";
 

@@ -1,5 +1,5 @@
 /** Options for request tracing. */
-import { z } from "zod";
+import * as z from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
 import { matching } from "../kit/matching.ts";

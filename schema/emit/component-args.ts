@@ -2,7 +2,7 @@
  * Generates the components' args as named TypeScript interfaces. Types inferred from zod would lose all fields in a Pulumi
  * package schema.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { describeOption } from "../kit/inactive-options.ts";
 import { targetKinds } from "../kit/option.ts";
 import {

@@ -19,7 +19,7 @@ import {
   sectionPage,
   sectionPageName,
 } from "./reference.ts";
-import { z } from "zod";
+import * as z from "zod";
 
 /** Paths and texts; `npm run generate` writes them, a test compares them with what is checked in. */
 export function generatedFiles(): Map<string, string> {

@@ -1,5 +1,5 @@
 /** Generates the model's JSON Schema with snake_case names, for editors and non-TypeScript tools. */
-import { z } from "zod";
+import * as z from "zod";
 import { durationBounds, durationPattern } from "../kit/duration.ts";
 import { describeOption } from "../kit/inactive-options.ts";
 import { isMap } from "../kit/maps.ts";

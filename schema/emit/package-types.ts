@@ -1,5 +1,5 @@
 /** Generates the components' args as types of a Pulumi package schema, from which Pulumi generates SDKs. */
-import { z } from "zod";
+import * as z from "zod";
 import { describeOption } from "../kit/inactive-options.ts";
 import { findDetails, getShape, sectionDetails, typeOf, unwrap } from "../kit/walk.ts";
 import { describeArg, isRequired, listPlainRoots, typeName } from "./component-args.ts";

@@ -1,5 +1,5 @@
 /** Generates docs/reference/options: one page per section of the model, and the pages for rules, presets and environment variables. */
-import { z } from "zod";
+import * as z from "zod";
 import { describeOption } from "../kit/inactive-options.ts";
 import { snakeCase, wirePath } from "../kit/naming.ts";
 import {

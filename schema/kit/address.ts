@@ -1,5 +1,5 @@
 /** Schemas for hosts and service addresses. Each error message describes the expected format. */
-import { z } from "zod";
+import * as z from "zod";
 import { matching } from "./matching.ts";
 
 /** Underscores are not valid in hostnames, but resolvers and TLS accept them, and Compose service names often have them. */

@@ -1,5 +1,5 @@
 /** Diffs two configs and determines how each change is applied to a running node. */
-import { z } from "zod";
+import * as z from "zod";
 import { canonicalJson } from "./canonical.ts";
 import { wirePath } from "./naming.ts";
 import { applyOrder, type Apply } from "./option.ts";

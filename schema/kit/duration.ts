@@ -1,5 +1,5 @@
 /** Human-readable durations (`150ms`, `5s`, `10m0s`, `30d`). They are stored as strings and parsed to milliseconds. */
-import { z } from "zod";
+import * as z from "zod";
 import { type Bounds, quantity } from "./quantity.ts";
 
 const unitMilliseconds = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 } as const;

@@ -1,5 +1,5 @@
 /** Describes the value that an option expects, for error messages. */
-import { z } from "zod";
+import * as z from "zod";
 import { durationBounds, durationPattern, formatDuration, parseDuration } from "./duration.ts";
 import { sizeBounds, sizePattern } from "./size.ts";
 import { rangeOf, typeOf, unwrap } from "./walk.ts";

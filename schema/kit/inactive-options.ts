@@ -1,5 +1,5 @@
 /** Handles inactive options, which are retired or unused on the current target. They get a doc note and a warning. */
-import { z } from "zod";
+import * as z from "zod";
 import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
 import { isMap } from "./maps.ts";

@@ -2,7 +2,7 @@
  * Converts between camelCase (TypeScript) and snake_case (files and HTTP bodies). The conversion follows the schema, so the
  * keys of free-form maps (labels, headers) are unchanged.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { unionBranch, unwrap, getShape } from "./walk.ts";
 
 /** `healingInterval` -> `healing_interval`. */

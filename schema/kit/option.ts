@@ -2,7 +2,7 @@
  * Declares options. Every leaf of the model is a zod schema wrapped by {@link option}, which records its user-facing
  * metadata, such as its description and how a change is applied to a running node.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { listOptions, optionDetails, sectionDetails } from "./walk.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** Describes validation problems: one per path, each with the actual and the expected value. */
-import { z } from "zod";
+import * as z from "zod";
 import { durationPattern } from "./duration.ts";
 import { camelCase, snakeCase, toWire } from "./naming.ts";
 import { sizePattern } from "./size.ts";

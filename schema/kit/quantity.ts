@@ -1,5 +1,5 @@
 /** The schema of a string with a unit, such as a duration or a size. */
-import { z } from "zod";
+import * as z from "zod";
 
 /** Inclusive bounds, written like the values. */
 export interface Bounds {

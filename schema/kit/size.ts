@@ -1,5 +1,5 @@
 /** Human-readable sizes (`2MB`, `50Gi`, `1Ti`, `100GB`). They are stored as strings and parsed to bytes. */
-import { z } from "zod";
+import * as z from "zod";
 import { type Bounds, quantity } from "./quantity.ts";
 
 const unitBytes = {

@@ -1,5 +1,5 @@
 /** String schemas shared by several sections. Each error message describes the expected format. */
-import { z } from "zod";
+import * as z from "zod";
 import { portPattern } from "./address.ts";
 import { unwrap } from "./walk.ts";
 import { matching } from "./matching.ts";

@@ -1,5 +1,5 @@
 /** Traverses the model and lists each option with its path, type, default and range, for generators and error messages. */
-import { z } from "zod";
+import * as z from "zod";
 import { durationBounds } from "./duration.ts";
 import type { OptionDetails, SectionDetails } from "./option.ts";
 import { sizeBounds } from "./size.ts";

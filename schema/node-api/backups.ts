@@ -1,5 +1,5 @@
 /** The bodies of `/api/v1/backups`, which the routes share with their clients. */
-import { z } from "zod";
+import * as z from "zod";
 
 /** The result of a restore drill. The CLI output, the store and the API all use this JSON format. */
 export const drillResult = z.object({

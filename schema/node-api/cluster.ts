@@ -1,5 +1,5 @@
 /** The responses about the whole cluster that the routes share with their clients. */
-import { z } from "zod";
+import * as z from "zod";
 import { parseRedundancy, redundancyReport } from "../redundancy.ts";
 
 export const nodeStatus = z

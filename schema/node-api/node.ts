@@ -1,5 +1,5 @@
 /** The responses about one node that the routes share with their clients. */
-import { z } from "zod";
+import * as z from "zod";
 import { consensusRole, redundancyResponse } from "./cluster.ts";
 
 export const readyResponse = z.object({

@@ -1,5 +1,5 @@
 /** The status responses of `/api/v1/regions`, which the routes share with their clients. */
-import { z } from "zod";
+import * as z from "zod";
 
 /** A replica's position: a revision in the store of one epoch's primary. */
 export const positionSchema = z.object({

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { z } from "zod";
+import * as z from "zod";
 import { show, type Problem } from "../kit/problems.ts";
 import { validateWire, type Model } from "../kit/validate.ts";
 import { environmentNames, environmentPresets } from "../presets/environments.ts";

@@ -1,6 +1,6 @@
 /** Generates random values of a schema in file format, for property tests. */
 import fc from "fast-check";
-import { z } from "zod";
+import * as z from "zod";
 import { durationBounds, formatDuration, parseDuration } from "../kit/duration.ts";
 import { snakeCase } from "../kit/naming.ts";
 import { parseSize, sizeBounds } from "../kit/size.ts";

@@ -1,5 +1,5 @@
 /** A small model with one option of each kind, for the tests of schema/kit. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";

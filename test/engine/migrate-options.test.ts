@@ -13,7 +13,7 @@ import {
   wirePath,
 } from "@quorumkit/schema";
 import { unwrap as unwrapSchema } from "@quorumkit/schema/internal/kit/walk.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { createCluster, fixTarget } from "../../stacks/cluster.ts";
 import { KubernetesCluster, type StackArgs } from "../../components/index.ts";
 import { argsFromWire } from "../../components/plan/args/wire.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { z } from "zod";
+import * as z from "zod";
 import type { Finding } from "../../cli/doctor/checks.ts";
 import { Client } from "../../cli/doctor/deployment/client.ts";
 import { examineDeployment } from "../../cli/doctor/deployment/examine.ts";

@@ -81,6 +81,13 @@ const rules = {
     }),
   },
 
+  "no-named-zod-import": {
+    create: (context) => ({
+      'ImportDeclaration[importKind="value"] > ImportSpecifier[imported.name="z"]': (node) =>
+        context.report({ node, message: "Use `import * as z`. The named export puts all locales into the bundle." }),
+    }),
+  },
+
   "no-inline-jsdoc-tag": {
     create: (context) => ({
       Program() {

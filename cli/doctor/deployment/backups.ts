@@ -3,7 +3,7 @@ import { backupResponse, backupsResponse, drillResult } from "@quorumkit/schema/
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
 import { getCurrentRegion } from "@quorumkit/components/internal/plan/regions/hosts.ts";
 import { Cron } from "croner";
-import { z } from "zod";
+import * as z from "zod";
 import { docsPath } from "../../docs.ts";
 import type { Finding } from "../checks.ts";
 import { ApiError, type Endpoint } from "./client.ts";

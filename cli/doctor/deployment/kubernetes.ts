@@ -8,7 +8,7 @@ import {
   openForward,
 } from "@quorumkit/components/internal/provider/kubernetes/connection.ts";
 import { withForwards } from "@quorumkit/components/internal/provider/kubernetes/members.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { Finding } from "../checks.ts";
 import { describeError, type Endpoint } from "./client.ts";
 import { type CheckContext, notChecked, peeringFix } from "./context.ts";

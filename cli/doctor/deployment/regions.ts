@@ -1,7 +1,7 @@
 /** Checks the links between standby regions, their replication, and whether regional failover is armed. */
 import { overviewSchema, regionStatusSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { docsPath } from "../../docs.ts";
 import { count } from "../../options.ts";
 import type { Finding } from "../checks.ts";

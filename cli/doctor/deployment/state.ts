@@ -2,7 +2,7 @@
 import { type ClusterSpec, defaultsOf, layer } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { Pulumi } from "../../preview/engine/pulumi.ts";
 import { findSecrets } from "../../preview/engine/state.ts";
 import { kubernetesMembers, revealSecrets } from "../../recover/stack-state.ts";

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { JsonResponse } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { isMap } from "@quorumkit/schema";
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { docsPath } from "../../docs.ts";
 import type { Finding } from "../checks.ts";
 import { ApiError, describeError, type Endpoint } from "./client.ts";

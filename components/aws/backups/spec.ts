@@ -1,7 +1,7 @@
 /** The args of {@link BackupBucket}. */
 import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, type Problem } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import { argsPath } from "../../plan/args/wire.ts";

@@ -1,7 +1,7 @@
 /** The args of {@link EksCluster}. */
 import type * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, snakeCase, type Problem } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 

@@ -7,7 +7,7 @@ import { getSecretVersion } from "@pulumi/aws/secretsmanager/getSecretVersion.js
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec, Region } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
 

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clusterSpecSchema, type Problem } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 import { formatCoordinates, type RegionLocation } from "./geoproximity.ts";

@@ -1,7 +1,7 @@
 /** `quorumkit:backup:BootstrapCheck`: reports during a preview what a cluster without data will find in its backups. */
 import { randomUUID } from "node:crypto";
 import { backupConflict, canonicalJson, valueAt } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { joinSecrets, type WireMap } from "../../plan/secrets.ts";
 import { bootstrapCheckInputs } from "../../resources/host/inputs/backup.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { memberStorageSchema } from "../../resources/host/inputs/backup.ts";
 import { runDocker } from "../docker/docker-cli.ts";
 import { connectKubernetes } from "../kubernetes/connection.ts";

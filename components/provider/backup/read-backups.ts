@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, layer, valueAt, writeYaml } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { WireMap } from "../../plan/secrets.ts";
 import { locateRuntime } from "../process/programs.ts";

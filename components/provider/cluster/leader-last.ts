@@ -3,7 +3,7 @@
  * cannot tolerate a restart, and transfers leadership to a member that restarts last or not at all.
  */
 import { restartChecksum } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { leaderLastInputs } from "../../resources/host/inputs/cluster.ts";
 import { inspectContainer } from "../docker/docker-cli.ts";

@@ -3,7 +3,7 @@
  * created, including in previews, and pulls the images.
  */
 import { accessSync, constants } from "node:fs";
-import { z } from "zod";
+import * as z from "zod";
 import { shellQuote } from "@quorumkit/schema";
 import { dockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import { Claims } from "../core/ownership.ts";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { configChecksum, listChanges, nodeConfigSchema, strongestApply, type Change } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { backupPasswordFile } from "../../plan/backups.ts";
 import { configDirectory } from "../../resources/containers.ts";
 import { admissionFile, nodeConfigFileInputs } from "../../resources/host/inputs/nodes.ts";

@@ -1,6 +1,6 @@
 /** `quorumkit:host:NodeReady`: waits until a containerized node is ready, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { nodeReadyInputs } from "../../resources/host/inputs/nodes.ts";
 import { listOwnRotations, waitForOwnRotations } from "../backup/password-rotation.ts";
 import type { Context, Properties } from "../core/handler.ts";

@@ -2,7 +2,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { canonicalJson } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { serviceFilesInputs } from "../../resources/host/inputs/docker.ts";
 import type { Handler, Properties } from "../core/handler.ts";
 import { ensureClaim } from "../core/ownership.ts";

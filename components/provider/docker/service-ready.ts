@@ -1,6 +1,6 @@
 /** `quorumkit:docker:ServiceReady`: waits until a container is healthy, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { serviceReadyInputs } from "../../resources/host/inputs/docker.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";

@@ -1,5 +1,5 @@
 /** `quorumkit:images:PushedImages`: the node and load balancer images of this version of the kit, in a registry. */
-import { z } from "zod";
+import * as z from "zod";
 import { imagePreflightInputs, pushedImagesInputs } from "../../resources/host/inputs/images.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
 import { checkInputs } from "../core/inputs.ts";

@@ -6,7 +6,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { type Duplex, PassThrough, Writable } from "node:stream";
 import type { KubeConfig } from "@kubernetes/client-node";
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesConnectionSchema } from "../../resources/host/inputs/kubernetes.ts";
 import { type KubernetesRequests, createRequests } from "./requests.ts";
 

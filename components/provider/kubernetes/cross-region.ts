@@ -1,6 +1,6 @@
 /** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. */
 import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { remoteMemberSchema } from "../../resources/host/inputs/kubernetes.ts";
 import { isReady, isView, type MemberStatus } from "../cluster/formation.ts";
 import { getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";

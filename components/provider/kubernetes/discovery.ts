@@ -1,5 +1,5 @@
 /** Discovers a Kubernetes cluster's version, capabilities and objects. */
-import { z } from "zod";
+import * as z from "zod";
 import { corePath } from "./objects.ts";
 import { KubernetesError, type KubernetesRequests } from "./requests.ts";
 

@@ -8,7 +8,7 @@
  * order, after the checks that protect the data.
  */
 import { canonicalJson, mapAt, without } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesDriftRepairInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
 import { diffValues } from "../core/inputs.ts";

@@ -1,5 +1,5 @@
 /** Finds out what a Kubernetes cluster runs on: its nodes, and the cloud that they belong to. */
-import { z } from "zod";
+import * as z from "zod";
 import { type KubernetesRequests, unlessForbidden } from "./requests.ts";
 
 const nodeList = z.object({

@@ -1,6 +1,6 @@
 /** Reads the fields that Pulumi's field manager owns in an object, from the `managedFields` of server-side apply. Pure. */
 import { isMap, mapAt } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 
 const entry = z.looseObject({
   manager: z.string().default(""),

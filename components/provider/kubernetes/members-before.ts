@@ -3,7 +3,7 @@
  * longer planned, and rejects a pod replacement if the cluster cannot tolerate it.
  */
 import { parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { probeMembers, type MemberStatus } from "../cluster/formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "../cluster/node-api.ts";

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
 import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
 import { ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { objectName } from "../../plan/kubernetes-names.ts";
 import { kubernetesMembersReadyInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { followMembers } from "../cluster/formation.ts";

@@ -1,5 +1,5 @@
 /** Reaches the members of a cluster in their pods. */
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesMemberSchema, kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { ClusterNode } from "../cluster/node-api.ts";
 import type { Properties } from "../core/handler.ts";

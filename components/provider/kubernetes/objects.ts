@@ -1,5 +1,5 @@
 /** The parts of Kubernetes objects that the provider reads. */
-import { z } from "zod";
+import * as z from "zod";
 import { KubernetesError, type KubernetesRequests } from "./requests.ts";
 
 /** The API omits empty strings. */

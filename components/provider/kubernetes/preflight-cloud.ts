@@ -1,5 +1,5 @@
 /** The preflight checks for what the clouds' load balancer classes require. */
-import { z } from "zod";
+import * as z from "zod";
 import { findReadinessGateLabel, gkeExternalClass } from "../../plan/regions/clouds.ts";
 import type { CheckFailure } from "../core/handler.ts";
 import { findObject } from "./discovery.ts";

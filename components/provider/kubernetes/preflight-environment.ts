@@ -3,7 +3,7 @@
  * cluster, not on the cloud that the spec names. A setting that is already deployed gives at most a warning.
  */
 import { canonicalJson } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { kubernetesPreflightInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { CheckFailure, Context } from "../core/handler.ts";

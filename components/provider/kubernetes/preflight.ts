@@ -3,7 +3,7 @@
  * created, including in previews.
  */
 import { canonicalJson, shellQuote } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { kubernetesPreflightInputs } from "../../resources/host/inputs/kubernetes.ts";
 import { Claims } from "../core/ownership.ts";

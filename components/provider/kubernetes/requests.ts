@@ -3,7 +3,7 @@ import type { RequestOptions } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { type HttpResponse, send } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { KubeConfig } from "@kubernetes/client-node";
-import { z } from "zod";
+import * as z from "zod";
 import { mapAt, shellQuote } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 

@@ -1,6 +1,6 @@
 /** `quorumkit:kubernetes:ServiceAddress`: the external address that is assigned to a Service of type LoadBalancer. */
 import { parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesAddressInputs } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context, Handler } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";

@@ -1,6 +1,6 @@
 /** Decides whether the members' data volumes grow (`autoscaling.vertical.storage`). volumes.ts expands them. */
 import { send } from "@quorumkit/schema/internal/node-api/transport.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesVolumeGrowthSchema } from "../../resources/host/inputs/kubernetes.ts";
 import type { Context } from "../core/handler.ts";
 import { nodeRequestOptions } from "../core/requests.ts";

@@ -1,5 +1,5 @@
 /** The members' volumes. A StatefulSet's claim template is immutable, so existing claims are updated individually. */
-import { z } from "zod";
+import * as z from "zod";
 import { kubernetesVolumeSchema } from "../../resources/host/inputs/kubernetes.ts";
 import type { CheckFailure, Context } from "../core/handler.ts";
 import { corePath } from "./objects.ts";

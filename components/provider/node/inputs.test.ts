@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { z } from "zod";
+import * as z from "zod";
 import { configInputs } from "../../resources/host/inputs/nodes.ts";
 import type { Properties } from "../core/handler.ts";
 import { checkNode } from "./inputs.ts";

@@ -10,7 +10,7 @@ import {
   wirePath,
 } from "@quorumkit/schema";
 import { readNodeConfigLeniently } from "@quorumkit/schema/internal/node-config.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
 import { configInputs } from "../../resources/host/inputs/nodes.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";

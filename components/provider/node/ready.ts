@@ -8,7 +8,7 @@ import {
 } from "@quorumkit/schema/internal/kit/progress.ts";
 import { parseRedundancy, type Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { configChecksum, type NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { poll, nodeRequestOptions } from "../core/requests.ts";
 
 /** The response of `GET /api/v1/ready`. */

@@ -5,7 +5,7 @@
 import { access, constants, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { formatNodeId } from "../../plan/plan.ts";
 import { clusterPlacementInputs } from "../../resources/host/inputs/cluster.ts";
 import { rejectClusterRename } from "../cluster/cluster-rename.ts";

@@ -1,6 +1,6 @@
 /** Inputs and recorded state of `quorumkit:host:NodeProcess`. */
 import { dirname, join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { nodeProcessInputs } from "../../resources/host/inputs/nodes.ts";
 import type { ProcessFiles } from "./start.ts";
 

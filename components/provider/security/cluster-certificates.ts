@@ -1,7 +1,7 @@
 /** `quorumkit:security:ClusterCertificates`: a cluster's CA, and a certificate for each of its nodes. */
 import { createHash, randomUUID, X509Certificate } from "node:crypto";
 import { canonicalJson, parseDuration } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { clusterCertificatesInputs } from "../../resources/host/inputs/keys.ts";
 import { unknownValue } from "../core/values.ts";
 import type { Handler, Properties, PropertyChange } from "../core/handler.ts";

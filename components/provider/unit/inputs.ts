@@ -1,7 +1,7 @@
 /** The inputs of `quorumkit:host:NodeUnit`, and the paths derived from them. */
 import { join } from "node:path";
 import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";

@@ -1,5 +1,5 @@
 /** The JSON keyspace in the store. Keys have their own prefix, and values are the JSON text as received. */
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { getPrefixEnd } from "../../store/keys.ts";

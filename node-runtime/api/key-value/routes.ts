@@ -2,7 +2,7 @@
 import { getKeyValueLimits, keyValueSection } from "@quorumkit/schema/internal/workloads/limits.ts";
 import { parseSize } from "@quorumkit/schema";
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import { liveSettings } from "../../workloads/live-settings.ts";
 import { requireKeyAccess } from "../../http/access/principal-limits.ts";
 import { acceptRawJson, decodeJsonText } from "../../http/json-body.ts";

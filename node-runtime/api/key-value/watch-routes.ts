@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from "node:http";
 import { getKeyValueLimits, keyValueSection } from "@quorumkit/schema/internal/workloads/limits.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { tooManyOpen } from "../../http/connection-limiter.ts";
 import { onTerminate } from "../../http/access/open-requests.ts";
 import { toProblem } from "../../http/error-handlers.ts";

@@ -5,7 +5,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { lstat, mkdir, open, readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { forEachConcurrently } from "../../common/concurrently.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 import { readBlocks } from "../../object-store/filesystem-store.ts";

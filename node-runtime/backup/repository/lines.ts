@@ -1,6 +1,6 @@
 /** The content format of a backup: one line of UTF-8 JSON per entry or change. */
 import type { Hash } from "node:crypto";
-import { z } from "zod";
+import * as z from "zod";
 import type { ChangeBatch, StateChange, StateEntry } from "../types.ts";
 
 /** Approximate size of a block of lines. Each block costs one pass through gzip and encryption. */

@@ -3,7 +3,7 @@
  * marker that is corrupted or encrypted with a different key counts as absent.
  */
 import { checksumOf } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { BackupError } from "../errors.ts";
 import type { LocationOwner, StateOwner, StoredCoverage } from "../types.ts";
 import { readAll, singleChunk } from "./content.ts";

@@ -1,7 +1,7 @@
 /** The stored format of a backup record: JSON with snake_case keys. */
 import { randomBytes } from "node:crypto";
 import { checksumOf, type NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { BackupError } from "../errors.ts";
 import type { BackupRecord, DatasetSnapshot } from "../types.ts";
 

@@ -4,7 +4,7 @@ import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import type { NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { queryPeers } from "../../cluster/formation/peer-queries.ts";
 import { isManagedMember, getFormationView } from "../../cluster/formation/view.ts";
 import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { Logger } from "pino";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { failureReason } from "../../common/failure-reason.ts";
 import type { DrillResult } from "../status.ts";

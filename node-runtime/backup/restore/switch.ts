@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { ForeignDataError } from "../../cluster/data-ownership.ts";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";

@@ -3,7 +3,7 @@ import { latestResponse } from "@quorumkit/schema/internal/node-api/backups.ts";
 import { checksumResponse } from "@quorumkit/schema/internal/node-api/cluster.ts";
 import { loadResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import type { NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { diagnose, type Diagnosis } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import type { NodeApiClient } from "../../cluster/node-api-client.ts";

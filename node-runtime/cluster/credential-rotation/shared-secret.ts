@@ -1,7 +1,7 @@
 /** A secret shared between nodes. The previous one is accepted until every running node has the new one. */
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { tryReadJson } from "../../common/files.ts";
 import { writeJsonDurably } from "../durable-file.ts";
 import type { RotatableCredential, CredentialSet } from "./next-step.ts";

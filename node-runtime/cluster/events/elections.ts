@@ -1,5 +1,5 @@
 /** Detects elections in the local member's status and records each in the event log with its cause. */
-import { z } from "zod";
+import * as z from "zod";
 import type { MemberView } from "../../store/etcd/monitor.ts";
 import { leadershipIntentKey } from "../keys.ts";
 import { parseRecord } from "../presence/records.ts";

@@ -1,5 +1,5 @@
 /** Schemas of cluster events. They are stored as snake_case JSON under `cluster/events/`. */
-import { z } from "zod";
+import * as z from "zod";
 
 const commonFields = {
   id: z.string().describe("Unique ID, derived from the subject of the event"),

@@ -1,5 +1,5 @@
 /** Derives events from changes to the member list, the alarms and the presence records. */
-import { z } from "zod";
+import * as z from "zod";
 import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { AlarmResponse } from "../../store/etcd/generated/messages.ts";
 import { rosterKey } from "../keys.ts";

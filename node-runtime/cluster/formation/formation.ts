@@ -1,5 +1,5 @@
 /** The status that this node reports to its peers during and after cluster formation. */
-import { z } from "zod";
+import * as z from "zod";
 import type { FormationState } from "./decide.ts";
 import type { LocalData } from "./records.ts";
 

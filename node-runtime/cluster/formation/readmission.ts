@@ -4,7 +4,7 @@
  */
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { syncDirectories } from "../../common/files.ts";
 import { fileError } from "../../etcd/errors.ts";
 import { ForeignDataError } from "../data-ownership.ts";

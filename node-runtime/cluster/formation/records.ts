@@ -5,7 +5,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { fileError } from "../../etcd/errors.ts";
 import { type EtcdStart, logDirectory } from "../../etcd/plan.ts";
 import { ifExists, writeJsonDurably } from "../durable-file.ts";

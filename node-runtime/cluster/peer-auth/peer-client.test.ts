@@ -5,7 +5,7 @@ import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { formationPaths } from "../formation/formation.ts";
 import {
   createTestConfig,

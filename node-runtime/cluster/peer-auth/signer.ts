@@ -8,7 +8,7 @@ import {
   type SignedMessage,
   signMessage,
 } from "@quorumkit/schema/internal/node-api/signature.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem } from "../../http/problem.ts";
 
 /** Bounds memory use. Requests beyond this many unexpired ids cannot be tracked and are rejected. */

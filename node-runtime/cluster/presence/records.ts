@@ -1,6 +1,6 @@
 /** Schemas of the per-node JSON records in the store. */
 import { redundancyReport } from "@quorumkit/schema/internal/redundancy.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 /** `cluster/nodes/<node id>`: exists while the node is up. */

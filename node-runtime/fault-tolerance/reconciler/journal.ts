@@ -2,7 +2,7 @@
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { recoveryDirectory } from "../../backup/settings.ts";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { tryReadJson } from "../../common/files.ts";

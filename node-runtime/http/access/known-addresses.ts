@@ -3,7 +3,7 @@
  * fill the store. Addresses are hashed with a cluster secret, so the store and its backups do not reveal them.
  */
 import { createHash, createHmac } from "node:crypto";
-import { z } from "zod";
+import * as z from "zod";
 import type { Store } from "../../store/store.ts";
 
 const prefix = "logins/";

@@ -4,7 +4,7 @@
  * unused lease loses it: at most a sixteenth of the remainder, and never more than 1000. Lowering a quota during the day does
  * not affect existing leases.
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { Store } from "../../store/store.ts";
 import { ApiProblem } from "../problem.ts";
 import { StoreError } from "../../store/errors.ts";

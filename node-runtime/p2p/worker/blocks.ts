@@ -3,7 +3,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Connection, Stream } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
-import { z } from "zod";
+import * as z from "zod";
 import { getErrorMessage, P2pError } from "../errors.ts";
 import type { FetchedBlock, FetchRequest } from "../protocol.ts";
 import type { PeerContext } from "./context.ts";

@@ -1,6 +1,6 @@
 /** `backends`, `models`, `drain` and `undrain`: manage the cluster's model servers through the running node. */
 import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { formatSize } from "../../common/format-size.ts";
 import { loadNodeConfig, type NodeRequest, requestNode } from "../../cluster/local-node-client.ts";
 import {

@@ -1,5 +1,5 @@
 /** The `Idempotency-Key` request header (draft-ietf-httpapi-idempotency-key-header). */
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem } from "../../http/problem.ts";
 
 /** A Structured Field string (RFC 9651), as the draft requires. */

@@ -1,7 +1,7 @@
 /** Routes for maintenance mode and the operations log. */
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";

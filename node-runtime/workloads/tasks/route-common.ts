@@ -1,6 +1,6 @@
 /** Schemas and helpers shared by the workload's routes. */
 import type { FastifyRequest } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import type { JsonText } from "../../common/json-text.ts";
 import { identifierPattern, taskStatuses } from "./task.ts";
 

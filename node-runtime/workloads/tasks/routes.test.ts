@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { registerErrorHandlers } from "../../http/error-handlers.ts";
 import { acceptJson } from "../../http/json-body.ts";
 import { maintenanceResponse, ongoingOperationsResponse, operationsResponse } from "./operation-routes.ts";

@@ -1,7 +1,7 @@
 /** Client routes for tasks: submit, list, get, cancel, retry, count. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { buildJsonArray, buildJsonObject } from "../../common/json-text.ts";
 import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";

@@ -1,7 +1,7 @@
 /** Worker routes for tasks: claim, heartbeat, complete, fail, release. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";

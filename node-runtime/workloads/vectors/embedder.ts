@@ -1,6 +1,6 @@
 /** The client of the OpenAI-compatible embedding endpoint. */
 import type { Agent } from "undici";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { createAgent, type NetworkSettings, request } from "../../common/connections.ts";
 import { ApiProblem } from "../../http/problem.ts";

@@ -7,7 +7,7 @@
  * - `vectors/weaviate/`: see `weaviate/records.ts`
  */
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
-import { z } from "zod";
+import * as z from "zod";
 import { StoreFormatError } from "../../store/errors.ts";
 import type { Entry } from "../../store/store.ts";
 import type { Collection } from "./types.ts";

@@ -1,5 +1,5 @@
 /** Options for the `artifacts` workload (system maif): an artifact store and OCI registry. */
-import { z } from "zod";
+import * as z from "zod";
 import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";

@@ -2,7 +2,7 @@
  * Options for the model servers that a target deploys next to the nodes (system ollamamax). Nodes see them as
  * `inference.backends`.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";

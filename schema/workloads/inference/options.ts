@@ -2,7 +2,7 @@
  * Options for the `inference` workload (system ollamamax): a gateway in front of model servers. Its fault tolerance options
  * are in `fault_tolerance`.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { httpUrl, registryHost } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";

@@ -1,5 +1,5 @@
 /** Options for the `tasks` workload (system coordinator): replicated tasks, a JSON key-value store and an operations log. */
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";

@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../backup.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { defineInputs, wireMap } from "./common.ts";
 import { kubernetesConnectionSchema, kubernetesMemberSchema } from "./kubernetes.ts";
 

@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../cloud.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { defineInputs } from "./common.ts";
 
 export const fixedOptionsInputs = defineInputs({

@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../cluster.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { absolutePathInput, defineInputs, durationInput, joinTokenInputs } from "./common.ts";
 
 export const clusterMembersInputs = defineInputs({

@@ -2,7 +2,7 @@
  * Inputs that several resources share. Each schema in this folder validates a resource's inputs in the provider, and gives its
  * class the type of its args. The provider imports these files, so they must not load Pulumi's SDK.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 
 /** The same as `z.object`, whose mapped type would drop the fields' comments from the published declarations. */

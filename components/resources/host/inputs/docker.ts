@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../docker.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { absolutePathInput, copiesInput, defineInputs, durationInput, ownerInputs } from "./common.ts";
 
 export const dockerHostInputs = defineInputs({

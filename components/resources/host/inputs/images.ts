@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../images.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { defineInputs } from "./common.ts";
 
 const architecture = z.enum(["amd64", "arm64"]);

@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../keys.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { hostPattern, parseDuration } from "@quorumkit/schema";
 import { defineInputs, durationInput } from "./common.ts";
 

@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../kubernetes.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { defineInputs, durationInput, joinTokenInputs, wireMap } from "./common.ts";
 
 /** As in `target.kubernetes`. */

@@ -1,5 +1,5 @@
 /** The inputs of the resources in ../nodes.ts. */
-import { z } from "zod";
+import * as z from "zod";
 import { absolutePathInput, copiesInput, defineInputs, durationInput, ownerInputs, wireMap } from "./common.ts";
 
 /** A node config in two parts; see plan/secrets.ts. */

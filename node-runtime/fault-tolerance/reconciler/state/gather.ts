@@ -10,7 +10,7 @@ import {
   statusResponse,
 } from "@quorumkit/schema/internal/node-api/node.ts";
 import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import {
   getErrorDetail,
   type NodeApiClient,

@@ -1,7 +1,7 @@
 /** Reads what a manifest refers to. Manifests of unknown types are accepted, and their descriptors are followed too. */
 import { isUtf8 } from "node:buffer";
 import { isMap } from "@quorumkit/schema";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { findExcess } from "../../../common/json-shape.ts";
 import type { ApiProblem } from "../../../http/problem.ts";

@@ -1,5 +1,5 @@
 /** Garbage collection. It changes only the store; `sweeper.ts` then deletes the blocks. */
-import { z } from "zod";
+import * as z from "zod";
 import { Mutex } from "../../../common/mutex.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import type { Store } from "../../../store/store.ts";

@@ -1,6 +1,6 @@
 /** Keeps this member's disk in line with the store: it fetches the blocks that it should have, and drops the others. */
 import { setTimeout as delay } from "node:timers/promises";
-import { z } from "zod";
+import * as z from "zod";
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { Mutex } from "../../../common/mutex.ts";

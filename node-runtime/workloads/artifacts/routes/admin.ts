@@ -1,7 +1,7 @@
 /** Routes for operators and for other nodes. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { scrubReport } from "../maintenance/scrubber.ts";
 import { collectionReport } from "../maintenance/collector.ts";

@@ -1,7 +1,7 @@
 /** Routes that download a version's file, with a credential or a signed URL. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { parseDuration } from "@quorumkit/schema";
 import { duration } from "@quorumkit/schema/internal/kit/duration.ts";
 import { problemResponses } from "../../../http/problem.ts";

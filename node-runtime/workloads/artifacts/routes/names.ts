@@ -1,7 +1,7 @@
 /** Routes for repositories, versions, tags and retention policies. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { duration } from "@quorumkit/schema/internal/kit/duration.ts";
 import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { problemResponses } from "../../../http/problem.ts";

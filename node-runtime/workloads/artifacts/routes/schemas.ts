@@ -1,5 +1,5 @@
 /** The fields and responses of `/api/v1/artifacts`. */
-import { z } from "zod";
+import * as z from "zod";
 import { digestPattern, maxNameLength, namePattern, tagPattern } from "../input/names.ts";
 import type { ManifestRecord, VersionRecord } from "../layout.ts";
 

@@ -2,7 +2,7 @@
 import { hash, randomUUID } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
 import { rawBody } from "../../../http/request.ts";
 import type { BlobRef } from "../content.ts";

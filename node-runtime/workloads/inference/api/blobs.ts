@@ -1,7 +1,7 @@
 /** Blob uploads for new models, streamed to as many backends as a model has copies. */
 import { PassThrough, Transform, type Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { rawBody } from "../../../http/request.ts";

@@ -1,5 +1,5 @@
 /** Describes the routes of Ollama's, OpenAI's and Anthropic's APIs in the OpenAPI document. Nothing here validates a request. */
-import { z } from "zod";
+import * as z from "zod";
 import type { ApiStyle } from "../proxy/style.ts";
 import { type FieldTable, fieldTypes, modelNamePattern } from "./fields.ts";
 

@@ -2,7 +2,7 @@
  * The types of the request fields that the gateway reads, or that Ollama rejects with an unhelpful error. All other fields
  * pass through unchecked.
  */
-import { z } from "zod";
+import * as z from "zod";
 import { isMap } from "@quorumkit/schema";
 import { ApiProblem } from "../../../http/problem.ts";
 import { describeType, type Fields } from "./body.ts";

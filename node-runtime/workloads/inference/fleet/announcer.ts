@@ -1,5 +1,5 @@
 /** Announces this node's backends in the store, under a lease that expires when the node goes down. */
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { LeasePublisher } from "../../../cluster/lease-publisher.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";

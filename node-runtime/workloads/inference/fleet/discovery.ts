@@ -1,7 +1,7 @@
 /** Finds models that were added directly on a backend since its last health check, when a client asks for an unknown one. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
-import { z } from "zod";
+import * as z from "zod";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { Fleet } from "../types.ts";
 

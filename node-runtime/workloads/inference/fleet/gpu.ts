@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { Logger } from "pino";
-import { z } from "zod";
+import * as z from "zod";
 import { replaceFile, tryReadJson } from "../../../common/files.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 

@@ -1,5 +1,5 @@
 /** Queries a model server for its health and its models. */
-import { z } from "zod";
+import * as z from "zod";
 import { describeConnectionError, readLimited } from "../../../common/http-client-helpers.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import { type BackendClient, pingPaths } from "../proxy/backend-client.ts";

@@ -1,5 +1,5 @@
 /** The record of a model's last change through the gateway, and what it means for each copy of the model. Pure. */
-import { z } from "zod";
+import * as z from "zod";
 import { hasSharedUrl } from "../fleet/server-identity.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
 

@@ -1,7 +1,7 @@
 /** Copies a model from other nodes: first the manifest, then its blobs as blocks, each verified against its digest. */
 import { lstat, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { InferenceContext } from "../types.ts";
 import { hasBlob, installBlob, installManifest, isLink, type Layer, parseLayers } from "./files.ts";

@@ -1,7 +1,7 @@
 /** Publishes the free disk space for models, so that all nodes agree on where copies go. */
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import type { BackendId, InferenceContext } from "../types.ts";

@@ -3,7 +3,7 @@ import { lstat, mkdir, readdir, readFile, rename, rm, stat, symlink } from "node
 import { join } from "node:path";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { readLimited } from "../../../common/http-client-helpers.ts";
 import { exists } from "../../../common/files.ts";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";

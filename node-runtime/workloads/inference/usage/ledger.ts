@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { z } from "zod";
+import * as z from "zod";
 import { Mutex } from "../../../common/mutex.ts";
 import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import { dayMilliseconds, SharedCounter, toUtcDay } from "../../../http/access/shared-counter.ts";

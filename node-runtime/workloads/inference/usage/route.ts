@@ -2,7 +2,7 @@
 import { nearest, show } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import type { Quotas } from "../../../http/access/quotas.ts";
 import { toUtcDay } from "../../../http/access/shared-counter.ts";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";

@@ -1,7 +1,7 @@
 /** Parses the bodies of requests that write documents. It needs no collection, so it can run in a worker thread. */
 import { randomUUID } from "node:crypto";
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
-import { z } from "zod";
+import * as z from "zod";
 import { maxErrors } from "../../../http/error-handlers.ts";
 import { checkShape } from "../../../http/json-body.ts";
 import { findExcess } from "../../../common/json-shape.ts";

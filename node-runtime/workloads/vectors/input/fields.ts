@@ -1,7 +1,7 @@
 /** Schemas and helpers that the request parsers share. */
 import { isUtf8 } from "node:buffer";
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
-import { z } from "zod";
+import * as z from "zod";
 // Using `z.core` as a value would add all of zod, with every locale, to the bundle.
 import { toDotPath } from "zod/v4/core";
 import { invalidFields } from "../../../http/error-handlers.ts";

@@ -1,5 +1,5 @@
 /** Parses the bodies of search requests. */
-import { z } from "zod";
+import * as z from "zod";
 import { invalidBody } from "../problems.ts";
 import type { ConsistencyLevel } from "../read-barrier.ts";
 import type { DocumentView } from "../types.ts";

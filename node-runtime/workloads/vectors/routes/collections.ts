@@ -1,7 +1,7 @@
 /** Routes that create, list, read and delete collections. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
 import { collectionExists } from "../collections.ts";
 import { collectionName, consistencyField } from "../input/fields.ts";

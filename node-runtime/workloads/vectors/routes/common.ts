@@ -1,7 +1,7 @@
 /** Dependencies, schemas and helpers that the workload's routes share. */
 import type { FastifyRequest, FastifySchemaCompiler } from "fastify";
 import { validatorCompiler } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import type { VectorContext } from "../context.ts";
 import { type Collections, defaultCollection } from "../collections.ts";
 import { collectionField, consistencyField, objectField } from "../input/fields.ts";

@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import type { FastifyInstance } from "fastify";
 import type { Metrics } from "../../../metrics/metrics.ts";
 import { problemResponses } from "../../../http/problem.ts";

@@ -2,7 +2,7 @@
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { sendJson, sendJsonParts } from "../../../http/send-json.ts";
 import { defaultCollection } from "../collections.ts";

@@ -1,7 +1,7 @@
 /** The search routes. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
 import { sendJsonParts } from "../../../http/send-json.ts";
 import { parseSearch, searchBodies } from "../input/search.ts";

@@ -1,7 +1,7 @@
 /** The shard routes under `/admin`. Shards are rebalanced automatically, so these routes only report. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import type { AdminContext } from "../../module.ts";
 import { readShardLayout, shardDistribution } from "../../shard-layout.ts";

@@ -1,7 +1,7 @@
 /** Routes that write and delete documents. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { z } from "zod";
+import * as z from "zod";
 import { createClientSignal } from "../../../http/deadlines.ts";
 import { problemResponses } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
