@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fastify from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { loadRoutes } from "./load.ts";
 import type { LoadSample } from "../load/sampler.ts";
+import { loadRoutes } from "./load.ts";
 
 const quiet: LoadSample = {
   at: Date.UTC(2026, 0, 31, 12, 0, 0),
@@ -16,7 +16,7 @@ const quiet: LoadSample = {
   rssBytes: 51_234_567,
   loopMeanDelayMilliseconds: 0.1,
   loopMaximumDelayMilliseconds: 3,
-  tasks: null,
+  counts: null,
 };
 
 const busy: LoadSample = {
@@ -27,7 +27,7 @@ const busy: LoadSample = {
   latencyP50Milliseconds: 1.23456,
   latencyP95Milliseconds: 9,
   commitsPerSecond: 88,
-  tasks: { pending: 4, running: 0 },
+  counts: { pending: 4, running: 0 },
 };
 
 async function fetchLoad(samples: readonly LoadSample[]): Promise<unknown> {

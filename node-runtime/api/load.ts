@@ -37,7 +37,7 @@ function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadResponse
       const measured = value(sample) ?? null;
       return measured === null ? null : rounded(measured);
     });
-  const states = [...new Set(samples.flatMap(({ tasks }) => Object.keys(tasks ?? {})))];
+  const states = [...new Set(samples.flatMap(({ counts }) => Object.keys(counts ?? {})))];
   return {
     interval_seconds: intervalSeconds,
     window_seconds: windowSeconds,
@@ -54,7 +54,7 @@ function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadResponse
     tasks:
       states.length === 0
         ? null
-        : Object.fromEntries(states.map((state) => [state, samples.map(({ tasks }) => tasks?.[state] ?? null)])),
+        : Object.fromEntries(states.map((state) => [state, samples.map(({ counts }) => counts?.[state] ?? null)])),
   };
 }
 

@@ -44,7 +44,7 @@ test("a sample covers the time since the previous sample", async () => {
     rssBytes: 50_000_000,
     loopMeanDelayMilliseconds: 1.5,
     loopMaximumDelayMilliseconds: 12,
-    tasks: { pending: 3, running: 1 },
+    counts: { pending: 3, running: 1 },
   });
   assert.equal(errorShare, 1 / 21);
   assert.ok(Math.abs((p50 ?? 0) - 10) < 0.25);
@@ -73,8 +73,8 @@ test("reports null for a store that is not open and for a workload without count
   Object.assign(state, { elapsed: 10_000, commits: 150 });
   await sampler.sample();
   assert.deepEqual(
-    sampler.samples().map(({ commitsPerSecond, tasks }) => ({ commitsPerSecond, tasks })),
-    [null, null, 10].map((commitsPerSecond) => ({ commitsPerSecond, tasks: null })),
+    sampler.samples().map(({ commitsPerSecond, counts }) => ({ commitsPerSecond, counts })),
+    [null, null, 10].map((commitsPerSecond) => ({ commitsPerSecond, counts: null })),
   );
 });
 

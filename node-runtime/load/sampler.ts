@@ -44,8 +44,8 @@ export interface LoadSample {
   rssBytes: number;
   loopMeanDelayMilliseconds: number;
   loopMaximumDelayMilliseconds: number;
-  /** Tasks by state; null if the workload has none. */
-  tasks: Readonly<Record<string, number>> | null;
+  /** The workload's items by state; null if it has none. */
+  counts: Readonly<Record<string, number>> | null;
 }
 
 /** Cumulative counters from which the next sample's rates are computed. */
@@ -115,7 +115,7 @@ export class LoadSampler {
       rssBytes: rssBytes(),
       loopMeanDelayMilliseconds: delay.meanMilliseconds,
       loopMaximumDelayMilliseconds: delay.maximumMilliseconds,
-      tasks: null,
+      counts: null,
     };
     this.#responses = 0;
     this.#errors = 0;
@@ -125,7 +125,7 @@ export class LoadSampler {
     if (snapshot.commits !== null && before.commits !== null) {
       sample.commitsPerSecond = Math.max(0, ((snapshot.commits - before.commits) / milliseconds) * 1000);
     }
-    sample.tasks = parseCounts(activity?.["counts"]);
+    sample.counts = parseCounts(activity?.["counts"]);
     this.#samples.push(sample);
   }
 

@@ -7,10 +7,7 @@ import { workloads } from "@quorumkit/schema/internal/workloads.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 
-const sharedCode = [
-  "components/{targets,services,resources,provider}/**/*.ts",
-  "node-runtime/{backup,regions}/**/*.ts",
-];
+const sharedCode = ["components/{targets,services,resources,provider}/**/*.ts", "node-runtime/**/*.{ts,js,css}"];
 
 /** Matches any of the names as a word, in kebab-case, snake_case or prose, and in the plural. */
 function anyWord(names: readonly string[]): RegExp {
@@ -34,13 +31,17 @@ test("the scan finds names in identifiers, strings and comments", () => {
   }
 });
 
-test("targets, services, resources, provider, backups and regions name no workload and no engine", () => {
-  const files = globSync(sharedCode, { cwd: root, exclude: ["**/*.test.ts", "**/testing/**"] });
+test("targets, services, resources, provider, and the runtime outside workloads/ name no workload and no engine", () => {
+  const files = globSync(sharedCode, {
+    cwd: root,
+    exclude: ["**/*.test.ts", "**/{testing,generated,node_modules,workloads}/**"],
+  });
   assert.ok(files.length > 0);
   const found = files.flatMap((file) =>
     readFileSync(join(root, file), "utf8")
       .split("\n")
-      .flatMap((line, index) => (namesWorkload(line) ? [`${file}:${index + 1}: ${line.trim()}`] : [])),
+      .flatMap((line) => (namesWorkload(line) ? [`${file}: ${line.trim()}`] : [])),
   );
-  assert.deepEqual(found, []);
+  // The one exception is a public field of /api/v1/load, which every system sends.
+  assert.deepEqual(found, ["node-runtime/api/load.ts: tasks:"]);
 });

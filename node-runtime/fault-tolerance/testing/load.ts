@@ -13,5 +13,5 @@ export const quietLoad: LoadSample = {
   rssBytes: 0,
   loopMeanDelayMilliseconds: 0,
   loopMaximumDelayMilliseconds: 0,
-  tasks: null,
+  counts: null,
 };
