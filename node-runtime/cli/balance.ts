@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { Balancer } from "../balancer/balancer.ts";
 import { ConfigWatcher } from "../config/watch.ts";
-import { CommandError, exitCode } from "../common/command-output.ts";
+import { CommandError } from "../common/command-output.ts";
 import { waitForStop } from "./stop.ts";
 
 /**
@@ -22,7 +22,7 @@ export async function balanceCommand({ config, watch }: { config: string; watch:
   const end = await Promise.race([stopRequested, balancer.exited]);
   await watcher?.close();
   await balancer.stop();
-  if (end !== undefined) throw new CommandError(`nginx exited ${end}`, exitCode.failure);
+  if (end !== undefined) throw new CommandError(`nginx exited ${end}`);
 }
 
 /** Starts with empty content: this costs one extra reload, but no change before the first poll is missed. */

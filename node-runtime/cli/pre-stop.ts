@@ -13,7 +13,7 @@ import { checkConfig } from "../config/load.ts";
 import { readValidOptions } from "../config/valid-options.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest, type NodeResponse } from "../cluster/node-api-client.ts";
 import { requestLocalNode } from "../cluster/local-node-client.ts";
-import { compareNatural, CommandError, exitCode, type Output } from "../common/command-output.ts";
+import { compareNatural, CommandError, type Output } from "../common/command-output.ts";
 
 /** A Raft member, as listed by the node's API. */
 export interface ListedMember extends Pick<MemberView, "lagging" | "redundancy"> {
@@ -136,7 +136,6 @@ async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: 
   }
   throw new CommandError(
     `${config.node.id} was not safe to stop within ${timeout / 1000} s; last status: ${lastMessage}`,
-    exitCode.failure,
   );
 }
 

@@ -269,5 +269,5 @@ function formatSeconds(value: number | null): string {
 }
 
 function failure(message: string): CommandError {
-  return new CommandError(message, exitCode.failure);
+  return new CommandError(message);
 }

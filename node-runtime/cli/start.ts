@@ -80,7 +80,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   await node.stop();
   if (failed !== undefined) {
     const reason = describeError(failed);
-    throw new CommandError(`the node failed: ${reason}`, exitCode.failure);
+    throw new CommandError(`the node failed: ${reason}`);
   }
 }
 

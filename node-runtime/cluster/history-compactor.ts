@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { Loop } from "../common/loop.ts";
+import { logFirstFailure, Loop } from "../common/loop.ts";
 import type { EtcdClient } from "../store/etcd/client.ts";
 import { isCompacted, createUnresponsiveError } from "../store/etcd/failures.ts";
 import type { MemberMonitor, MemberView } from "../store/etcd/monitor.ts";
@@ -73,9 +73,7 @@ export class HistoryCompactor {
         await this.check();
         return options.intervalMilliseconds ?? computeCheckInterval(options.monitor.current);
       },
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) options.log.warn({ err: error }, "cannot compact the history");
-      },
+      onError: logFirstFailure(options.log, "cannot compact the history"),
     });
   }
 

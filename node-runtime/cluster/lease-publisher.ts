@@ -1,6 +1,6 @@
 /** Keeps a node's keys up to date in the store, under a lease that expires when the node goes down. */
 import type { Logger } from "pino";
-import { Loop } from "../common/loop.ts";
+import { logFirstFailure, Loop } from "../common/loop.ts";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { LeaseId, Store } from "../store/store.ts";
 
@@ -37,9 +37,7 @@ export class LeasePublisher {
     const { log, messages } = this.#options;
     this.#loop ??= new Loop({
       round: () => this.#publish(),
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) log.warn({ err: error }, messages.publishFailed);
-      },
+      onError: logFirstFailure(log, messages.publishFailed),
     });
   }
 

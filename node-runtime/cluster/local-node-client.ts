@@ -64,5 +64,5 @@ export async function readFromNode<Body>(
   const read = schema.safeParse(response.body);
   if (read.success) return read.data;
   const message = `unexpected response to ${request.path}; check that the node and this command have the same version`;
-  throw new CommandError(message, exitCode.failure);
+  throw new CommandError(message);
 }

@@ -1,7 +1,7 @@
 /** Periodically deletes the node's expired temporary files. */
 import { parseDuration } from "@quorumkit/schema";
 import type { AppDeps } from "../api/deps.ts";
-import { Loop } from "../common/loop.ts";
+import { logFirstFailure, Loop } from "../common/loop.ts";
 import type { StartPhase } from "../common/phases.ts";
 import { deleteExpiredTemporaryFiles } from "../common/temporary-files.ts";
 
@@ -19,9 +19,7 @@ export function cleanupPhase({ config, log }: Pick<AppDeps, "config" | "log">): 
           if (paths.length > 0) log.info({ paths }, "deleted expired temporary files");
           return parseDuration(config.current.storage.cleanupInterval);
         },
-        onError: (error, consecutiveFailures) => {
-          if (consecutiveFailures === 1) log.warn({ err: error }, "cannot delete expired temporary files");
-        },
+        onError: logFirstFailure(log, "cannot delete expired temporary files"),
         backoffMilliseconds: { initial: 60_000, max: 3_600_000 },
       });
       unsubscribe = config.subscribe(() => loop?.wake());

@@ -153,7 +153,7 @@ async function openHistory(directory: string): Promise<(line: string) => Promise
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     const message = `--output-dir ${directory}: cannot be written: ${reason}; choose a writable directory`;
-    throw new CommandError(message, exitCode.failure);
+    throw new CommandError(message);
   }
   return async (line) => {
     const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;

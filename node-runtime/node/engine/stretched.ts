@@ -6,7 +6,7 @@ import { getMemberName } from "../../cluster/membership/members.ts";
 import { StoreRerouter } from "../../cluster/stretched/store-rerouter.ts";
 import { LeaderRegionAffinity } from "../../cluster/stretched/leader-region-affinity.ts";
 import { quiesceWritesOnTransfer } from "../../cluster/stretched/quiesce-writes.ts";
-import { Loop } from "../../common/loop.ts";
+import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { CleanupStack } from "../../common/phases.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
 import type { EtcdStore } from "../../store/etcd/etcd-store.ts";
@@ -47,9 +47,7 @@ export function startStretched(node: NodeComponents, parts: StretchedDeps, clean
   const repeat = (check: () => Promise<void>, failure: string): void => {
     const loop = new Loop({
       round: () => check().then(() => checkIntervalMilliseconds),
-      onError: (error, consecutiveFailures) => {
-        if (consecutiveFailures === 1) log.warn({ err: error }, failure);
-      },
+      onError: logFirstFailure(log, failure),
     });
     cleanup.add(() => loop.close());
   };

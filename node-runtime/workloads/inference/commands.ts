@@ -49,7 +49,7 @@ async function callNode<Body>(config: NodeConfig, request: NodeRequest, schema: 
   const [problem] = read.error.issues;
   const where = problem === undefined || problem.path.length === 0 ? "its structure" : problem.path.join(".");
   const message = `the response to ${request.path} is not in the format that this version expects (${where}); check that the node and the CLI have the same version`;
-  throw new CommandError(message, exitCode.failure);
+  throw new CommandError(message);
 }
 
 /** @throws ConfigError if the files are invalid; CommandError if the node runs a different workload */
