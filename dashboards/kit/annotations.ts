@@ -1,7 +1,8 @@
 /** Annotations that appear in every panel: deployments, elections and alerts. */
-import { type AnnotationQuery, AnnotationQueryBuilder } from "@grafana/grafana-foundation-sdk/dashboard";
+import { AnnotationQueryBuilder, type AnnotationQuery } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Builder } from "@grafana/grafana-foundation-sdk/cog";
 import type { DashboardContext, Color } from "../definition.ts";
+import type { PrometheusAnnotation } from "./prometheus-annotation.ts";
 import { maximum, rateWindow, select, sum } from "./query.ts";
 import { source } from "./source.ts";
 
@@ -13,17 +14,6 @@ export const firingAlerts = select(alertSeries.name, {
   alertstate: "=firing",
   severity: "!=none",
 });
-
-/** An annotation query with the extra fields that Grafana's Prometheus data source reads. */
-export interface PrometheusAnnotation extends AnnotationQuery {
-  /** May contain labels, such as `{{instance}}`. */
-  titleFormat: string;
-  textFormat: string;
-  /** Comma-separated label names. */
-  tagKeys: string;
-  /** If true, the value is the annotation's time in milliseconds since the epoch. Otherwise each sample of 1 is an annotation. */
-  useValueForTime: boolean;
-}
 
 interface AnnotationDefinition {
   name: string;

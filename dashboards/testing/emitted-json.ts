@@ -16,7 +16,7 @@ import type * as stat from "@grafana/grafana-foundation-sdk/stat";
 import type * as statetimeline from "@grafana/grafana-foundation-sdk/statetimeline";
 import type * as table from "@grafana/grafana-foundation-sdk/table";
 import type * as timeseries from "@grafana/grafana-foundation-sdk/timeseries";
-import type { PrometheusAnnotation } from "../kit/annotations.ts";
+import type { PrometheusAnnotation } from "../kit/prometheus-annotation.ts";
 
 type Method = (...values: never[]) => unknown;
 
