@@ -25,11 +25,14 @@ let task: string;
 
 /** A spec change, in stack file notation. */
 interface Change {
+  keepData?: boolean;
   monitoring?: Record<string, unknown>;
   systemd?: Record<string, unknown>;
 }
 
-function cluster({ monitoring = {}, systemd = {} }: Change = {}): { cluster: Record<string, unknown> } {
+function cluster({ monitoring = {}, systemd = {}, keepData = true }: Change = {}): {
+  cluster: Record<string, unknown>;
+} {
   return {
     cluster: {
       name: "orders",
@@ -41,6 +44,7 @@ function cluster({ monitoring = {}, systemd = {} }: Change = {}): { cluster: Rec
       target: {
         single_node: {
           run_on: "systemd",
+          keep_data: keepData,
           start_timeout: "20s",
           systemd: {
             host: host.address,
@@ -341,4 +345,18 @@ test("destroy stops, disables and removes the unit but keeps the data, which the
   assert.match(await host.run("ls -A /var/lib/coordinator"), /./);
   await up();
   assert.equal(await node.get("kept"), "since the first start");
+});
+
+test("without keep_data, destroy deletes the data, unless another node's is below it", async () => {
+  const destroyWithNeighbor = async (dataDirectory: string) => {
+    await host.run(
+      `mkdir -p /etc/quorumkit/other; echo '  data_dir: ${dataDirectory}' > /etc/quorumkit/other/node.yaml`,
+    );
+    await project.write(name, cluster({ keepData: false }));
+    await stack.up({ color: "never" });
+    await stack.destroy({ color: "never" });
+    return (await host.attempt("ls -A /var/lib/coordinator")).stdout;
+  };
+  assert.match(await destroyWithNeighbor("/var/lib/coordinator/other"), /store/);
+  assert.equal(await destroyWithNeighbor("/var/lib/coordinator-2"), "");
 });

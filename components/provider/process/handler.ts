@@ -1,7 +1,7 @@
 /** `quorumkit:host:NodeProcess`: a node that runs as a local process. Its id is the path of its config file. */
 import { lstat, realpath, rm } from "node:fs/promises";
 import { homedir } from "node:os";
-import { dirname, isAbsolute, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { nodeProcessInputs, nodeProcessOutputs } from "../../resources/host/inputs/nodes.ts";
@@ -17,6 +17,7 @@ import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node
 import { completeNodeInputs, diffWithRuntime, listChangesWithEffects } from "../node/on-change.ts";
 import { fetchReadiness } from "../node/ready.ts";
 import { createHandler } from "../core/create-handler.ts";
+import { requireDedicatedDirectory } from "../node/data-directory.ts";
 import { applySteps } from "./apply.ts";
 import {
   claimNode,
@@ -245,16 +246,7 @@ function deriveOutputs({ configFile }: NodeProcessInputs, config: NodeConfig) {
 /** Removes a data directory, unless another node uses it or it may contain more than a node's data. */
 async function removeData(directory: string, configFile: string): Promise<void> {
   if ((await findDataDirectoryUser(directory, configFile)) !== undefined) return;
-  const contains = (path: string) => {
-    const relativePath = relative(directory, path);
-    return relativePath === "" || (!relativePath.startsWith("..") && !isAbsolute(relativePath));
-  };
-  if (directory.split("/").filter((part) => part !== "").length < 2 || contains(homedir()) || contains(process.cwd())) {
-    throw new Error(
-      `storage.data_dir: ${directory} was not deleted because it contains more than a node's data. ` +
-        "Delete the data yourself and set the target's keep_data to true.",
-    );
-  }
+  requireDedicatedDirectory(directory, [homedir(), process.cwd()]);
   await removeLinkedDatabase(join(directory, "store", "store.sqlite"));
   await rm(directory, { recursive: true, force: true });
 }

@@ -7,8 +7,9 @@ import { dirname } from "node:path";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { escapeArgument } from "../../plan/systemd-unit.ts";
+import { escapeArgument, unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { fetchReadinessWith, type ReadyResponse } from "../node/ready.ts";
+import { requireDedicatedDirectory } from "../node/data-directory.ts";
 import type { Bundle } from "./bundle.ts";
 import { type NodeUnitInputs, type UnitPaths, listWritablePaths } from "./inputs.ts";
 import { runRemoteOrThrow, runRemote, type SshTarget } from "./ssh.ts";
@@ -119,6 +120,7 @@ export async function removeUnit(
   unitPaths: UnitPaths,
   data: string | undefined,
 ): Promise<void> {
+  if (data !== undefined) requireDedicatedDirectory(data, [`/home/${inputs.sshUser}`, inputs.installDirectory]);
   const unit = shellQuote(unitPaths.unit);
   await runRemoteOrThrow(
     inputs,
@@ -130,7 +132,7 @@ export async function removeUnit(
       `rmdir ${shellQuote(dirname(unitPaths.configFile))} 2>/dev/null || true`,
       "systemctl daemon-reload",
       `systemctl reset-failed ${unit} 2>/dev/null || true`,
-      data === undefined ? "" : `rm -rf --one-file-system -- ${shellQuote(data)}`,
+      data === undefined ? "" : removeUnlessUsed(data),
       `if ! grep -qsF ${shellQuote(escapeArgument(`${inputs.installDirectory}/`))} /etc/systemd/system/quorumkit-*.service; then`,
       `  rm -rf -- ${shellQuote(inputs.installDirectory)}/runtime-* ${shellQuote(`${inputs.installDirectory}/bin/node`)}`,
       `  rmdir ${shellQuote(`${inputs.installDirectory}/bin`)} ${shellQuote(inputs.installDirectory)} 2>/dev/null || true`,
@@ -192,4 +194,12 @@ async function checksumFile(path: string): Promise<string> {
   const hash = createHash("sha256");
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
   return hash.digest("hex");
+}
+
+/** Returns a command that deletes a data directory, unless the config of another node names it or a path below it. */
+function removeUnlessUsed(directory: string): string {
+  const escaped = directory.replace(/\/+$/, "").replace(/[\\^$.*+?()[{|]/g, "\\$&");
+  const pattern = shellQuote(`: ["']?${escaped}([/"']|$)`);
+  const isUsed = `grep -qsE -- ${pattern} ${unitConfigDirectory("*")}/node.yaml`;
+  return `${isUsed} || rm -rf --one-file-system -- ${shellQuote(directory)}`;
 }
