@@ -165,7 +165,9 @@ class SchemaReader {
     for (const field of this.#listFields(schema)) {
       const name = field.name.getText();
       const value = ts.isPropertyAssignment(field) ? field.initializer : field.name;
-      object.properties[name] = { ...this.#inputType(value, owner + capitalize(name)), ...readDescription(field) };
+      const type = this.#inputType(value, owner + capitalize(name));
+      // The released SDKs have no type for this input, and adding one would break Go programs.
+      object.properties[name] = { ...(name === "growth" ? anyType : type), ...readDescription(field) };
       if (!this.#listCalls(value).some(({ method }) => ["optional", "exactOptional", "default"].includes(method)))
         object.required.push(name);
     }
