@@ -228,7 +228,7 @@ function recoveryBody(poll: MemberStatusPoll, dataDirectory: string): z.input<ty
   const procedure = [
     `bring back ${count} of ${missing.join(", ")} with their data: the quorum returns automatically and nothing is lost. Continue only if those members are permanently lost`,
     "stop every node of the cluster, including the unreachable ones: none of them may come back later with its old data",
-    `the member with the longest log is ${survivor}; on its host, run quorumkit-node recover force-single --config node.yaml --yes (copies ${dataDirectory} first; fails if other members respond)`,
+    `the member with the longest log is ${survivor}; on its host, run quorumkit-node recover force-single --config node.yaml --yes (copies ${dataDirectory} first; fails if other members respond). If several members still have their data, first run quorumkit-node recover inspect on each, and use the one with the highest term and index`,
     "on the host of every other node, run quorumkit-node recover replace --config node.yaml --node <its id> --yes (moves its data aside and rejoins it empty)",
     "if no member has its data, run quorumkit-node restore-data --config node.yaml --backup-id latest on one host, then rejoin the others as in the previous step",
     "check GET /api/v1/cluster/integrity, and compare the data with your clients' records: acknowledged writes that only the lost members had are gone",
