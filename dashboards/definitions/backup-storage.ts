@@ -1,7 +1,7 @@
 /** The rows of the `backups` dashboard for storage and restore drills. */
 import { units, type DashboardContext, type Row } from "../definition.ts";
 import { stat, timeSeries } from "../kit/panel-kinds.ts";
-import { counterBreakdown, maxBy, maximum, minBy, minimum } from "../kit/query.ts";
+import { counterBreakdown, maxBy, maximum, minBy } from "../kit/query.ts";
 import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
 const noBackup = "no backup has been taken yet";

@@ -167,12 +167,12 @@ async function listLoadedModules(t: TestContext, overrides: object): Promise<str
 }
 
 const heavyModules =
-  /node_modules\/(@grpc|@opentelemetry\/(?!api)|@aws-sdk|age-encryption|@?libp2p|ajv|fast-json-stringify\/index|jose|usearch|undici\/(index\.js|lib\/web))\b/;
+  /node_modules\/(@grpc|@opentelemetry\/(?!api)|@aws-sdk|age-encryption|@?libp2p|ajv|fast-json-stringify\/index|jose|usearch)\b/;
 
 test("a single node does not load the modules for clusters, backups or peers", async (t) => {
   const modules = await listLoadedModules(t, {});
   assert.deepEqual(
-    modules.filter((url) => heavyModules.test(url)),
+    modules.filter((url) => heavyModules.test(url) || url.includes("/undici/")),
     [],
   );
 });

@@ -102,8 +102,7 @@ async function prepareRegions(t: TestContext) {
     start,
     stop: async (name: Name) => nodes.get(name)?.stop(),
     post: (name: Name, path: string, body: object) =>
-      // The doctor's client sends no POST requests of its own.
-      client.request(endpoint(name), path, { method: "POST" as "PUT", body: JSON.stringify(body) }),
+      client.request(endpoint(name), path, { method: "POST", body: JSON.stringify(body) }),
     listKeys: async (name: Name) =>
       (await client.json(endpoint(name), "/api/v1/kv", z.object({ entries: z.array(z.unknown()) }))).entries,
     /** Waits until a stack has exactly these problems, and returns its findings as text. */

@@ -22,7 +22,7 @@ import { StallDetector } from "./stall-detector.ts";
 /** How long a busy backend is skipped. */
 const busyPauseMilliseconds = 100;
 /** A backend with a full queue rejects immediately and would otherwise rank best, so its pause grows exponentially. */
-const overloadPauseMilliseconds = { first: 500, most: 8_000 };
+const overloadPauseMilliseconds = { initial: 500, max: 8_000 };
 /** How long a load reported by the backend's node stays valid. */
 const loadReportTtlMilliseconds = 5_000;
 /** How long a denied request is reported. */
@@ -344,8 +344,8 @@ export class LiveBackend implements Backend {
         this.failures.avoid(runner, now, breaker);
         break;
       case "overloaded": {
-        const { first, most } = overloadPauseMilliseconds;
-        this.#pauseFor(Math.min(most, Math.max(first, 2 * this.#pause)), now);
+        const { initial, max } = overloadPauseMilliseconds;
+        this.#pauseFor(Math.min(max, Math.max(initial, 2 * this.#pause)), now);
         break;
       }
       case "busy":
