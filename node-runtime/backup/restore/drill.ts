@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { parseProgress } from "@quorumkit/schema/internal/kit/progress.ts";
+import { requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { Environment } from "../../common/programs.ts";
 import { tryReadText } from "../../common/files.ts";
 import { getCgroupLimitFiles, parseCgroupLimit } from "../../metrics/memory.ts";
@@ -171,8 +172,8 @@ async function restoreAndVerify(
 
 /** The throwaway node may have to rebuild an index before it is ready. */
 async function copyProgress(url: string): Promise<void> {
-  const response = await fetch(`${url}/api/v1/ready`, { signal: AbortSignal.timeout(2_000) });
-  for (const [name, count] of Object.entries(parseProgress(await response.json()))) setProgress(name, count);
+  const { body } = await requestJson(url, { path: "/api/v1/ready", timeoutMilliseconds: 2_000 });
+  for (const [name, count] of Object.entries(parseProgress(body))) setProgress(name, count);
 }
 
 function mismatchError(point: RestorePoint, expected: number, found: number): BackupError {

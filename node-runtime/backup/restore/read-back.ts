@@ -5,6 +5,8 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ExponentialBackoff, handleWhenResult, retry } from "cockatiel";
+import { mapAt } from "@quorumkit/schema/internal/kit/maps.ts";
+import { requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
 import { decodeEvents } from "../../store/embedded/history.ts";
 import { openForReading } from "../../store/embedded/schema.ts";
 import { EtcdClient } from "../../store/etcd/client.ts";
@@ -133,7 +135,6 @@ export async function compareSamples(url: string, samples: readonly StateEntry[]
 
 async function fetchKey(url: string, key: string, signal: AbortSignal): Promise<KeyResponse> {
   const path = key.slice(userPrefix.length).split("/").map(encodeURIComponent).join("/");
-  const response = await fetch(`${url}/api/v1/kv/${path}`, { signal });
-  const { value } = (await response.json()) as { value?: unknown };
-  return { status: response.status, value };
+  const { status, body } = await requestJson(url, { path: `/api/v1/kv/${path}`, signal });
+  return { status, value: mapAt(body)["value"] };
 }
