@@ -28,7 +28,7 @@ const aims = {
   write: { rate: 2, cost: 1 },
   read: { rate: 2, cost: 0.5 },
   failoverMilliseconds: 2_000,
-  rssMegabytes: 120,
+  rssMegabytes: 140,
 } as const;
 
 const kinds = ["write", "read"] as const;

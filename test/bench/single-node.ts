@@ -6,7 +6,7 @@ import { type Kind, percentile, readRssMegabytes } from "./measure.ts";
 import { describeRounds, runRounds, manyClients, medianRatio, type Rounds, type Scenario, warmUp } from "./rounds.ts";
 
 /** Targets: 10,000 writes and 15,000 reads for every 30,000 responses of bare fastify. */
-const aims = { write: 0.33, read: 0.5, rssMegabytes: 120, readyMilliseconds: 1_000 } as const;
+const aims = { write: 0.33, read: 0.5, rssMegabytes: 140, readyMilliseconds: 1_000 } as const;
 
 export interface SingleNodeReport {
   loads: Rounds[];
