@@ -3,7 +3,7 @@ import type { JsonParts } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { Workload } from "../workload.ts";
 import type { Shortage } from "./capacity.ts";
-import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
+import type { CountQuery, IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
 import type { Collection, DocumentView } from "./types.ts";
 
 export interface IndexedCollection {
@@ -43,6 +43,7 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   /** @returns a JSON array, and the last ID in it if there are more documents */
   list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }>;
   listRevisions(query: ListQuery): Promise<{ id: string; revision: number }[]>;
+  count(query: CountQuery): Promise<number>;
   /** Also makes {@link totals} exact. */
   countExisting(uid: string, ids: readonly string[]): Promise<number>;
   /** @param exact false allows figures that are a few seconds old */

@@ -16,6 +16,7 @@ import { WorkerClient } from "../../common/worker-rpc.ts";
 import type { IndexedCollection, VectorEngine } from "./engine.ts";
 import type { LocalIndex } from "./local-index/local-index.ts";
 import {
+  type CountQuery,
   type IndexQuery,
   type IndexStats,
   type IndexTotals,
@@ -136,6 +137,10 @@ export class IndexFollower implements VectorEngine {
 
   listRevisions(query: ListQuery): Promise<{ id: string; revision: number }[]> {
     return this.#current.index.call("listRevisions", query).catch(this.#inspect);
+  }
+
+  count(query: CountQuery): Promise<number> {
+    return this.#current.index.call("count", query).catch(this.#inspect);
   }
 
   countExisting(uid: string, ids: readonly string[]): Promise<number> {

@@ -16,11 +16,31 @@ interface Rankers<Key> {
 /** A hybrid search fuses at least this many results of each kind. */
 const minFusionDepth = 100;
 
-export async function rank<Key>(query: IndexQuery, { byVector, byKeyword }: Rankers<Key>): Promise<Hit<Key>[]> {
-  const { vector, text, alpha } = query;
-  if (vector === null) return byKeyword(text ?? "", query.depth);
-  if (text === null) return byVector(vector, query.depth);
-  const depth = Math.max(query.depth, minFusionDepth);
+/**
+ * A deeper search is more exact, and scales hybrid scores differently. So the ranking always starts with the results of the
+ * unpaged search, and later pages continue with the documents that those left out.
+ */
+export async function rank<Key>(query: IndexQuery, rankers: Rankers<Key>): Promise<Hit<Key>[]> {
+  const { vector, text, limit, offset, depth } = query;
+  const first = await rankTo(limit, query, rankers);
+  if (offset === 0) return first;
+  const isHybrid = vector !== null && text !== null;
+  const head = first.slice(0, isHybrid ? Math.max(limit, minFusionDepth) : limit);
+  if (offset + limit <= head.length || head.length < limit) return first;
+  const known = new Set(head.map(({ key }) => key));
+  const rest = (await rankTo(depth, query, rankers)).filter(({ key }) => !known.has(key));
+  const ceiling = isHybrid ? (head.at(-1)?.score ?? 0) : Infinity;
+  return [...head, ...rest.map((hit) => (hit.score > ceiling ? { ...hit, score: ceiling } : hit))];
+}
+
+async function rankTo<Key>(
+  wanted: number,
+  { vector, text, alpha }: IndexQuery,
+  { byVector, byKeyword }: Rankers<Key>,
+): Promise<Hit<Key>[]> {
+  if (vector === null) return byKeyword(text ?? "", wanted);
+  if (text === null) return byVector(vector, wanted);
+  const depth = Math.max(wanted, minFusionDepth);
   return fuse([
     { hits: (await byVector(vector, depth)).slice(0, depth), weight: alpha },
     { hits: await byKeyword(text, depth), weight: 1 - alpha },

@@ -35,4 +35,7 @@ export interface DocumentView {
   readonly metadataField: "metadata" | "payload";
 }
 
+/** Which documents a keyword search finds: those with any word of the query, with all of them, or with them in a row. */
+export type KeywordMatch = "any" | "all" | "phrase";
+
 export type SearchMode = "vector" | "keyword" | "hybrid";

@@ -10,11 +10,7 @@ import { parseVector } from "./vector.ts";
 const common = {
   collection: fields.collectionField,
   top_k: z.int().min(1).default(10).describe("The number of results"),
-  offset: z
-    .int()
-    .min(0)
-    .describe("Results to skip. Send it with every page, including 0 for the first, so that pages do not overlap")
-    .optional(),
+  offset: z.int().min(0).describe("Results to skip. Use the same `top_k` for every page").optional(),
   filter: fields.objectField.optional(),
   include_vector: z.boolean().default(false),
   ef: z.int().min(1).max(4_096).describe("Overrides vectors.index.hnsw.ef_search").optional(),
@@ -30,6 +26,10 @@ export const searchBodies = {
       .describe(
         "Default: `hybrid` for a query with a vector, `keyword` for a query that cannot be embedded, else `vector`",
       )
+      .optional(),
+    match: z
+      .enum(["any", "all", "phrase"])
+      .describe("Whether keywords find documents with any word of the query (default), all words, or the whole phrase")
       .optional(),
     alpha: z
       .number()
@@ -66,6 +66,7 @@ export function parseSearch(
     text: given.query ?? null,
     vector,
     mode: given.mode,
+    match: given.match ?? "any",
     alpha: given.alpha ?? 0.75,
     filter: parseFilter(given.filter, "body"),
     limit: given.top_k,

@@ -5,6 +5,7 @@ import type { JsonParts } from "../../../http/send-json.ts";
 import { Loop } from "../../../common/loop.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import type { IndexSettings } from "../settings.ts";
+import { countListed } from "../count.ts";
 import { Pacer } from "../pacer.ts";
 import { vectorProblem } from "../problems.ts";
 import type { Collection, DocumentView } from "../types.ts";
@@ -155,6 +156,11 @@ export class LocalIndex {
     using pacer = new Pacer(query.deadline);
     const rows = await this.#read(query.uid, ({ table }) => new Matcher(table, query.filter, pacer).list(query));
     return rows.map(([, id, revision]) => ({ id, revision }));
+  }
+
+  async count({ uid, filter, deadline }: Protocol.CountQuery): Promise<number> {
+    if (filter === null) return this.#get(uid).table.counts.documents;
+    return countListed((after, limit) => this.listRevisions({ uid, filter, after, limit, deadline }));
   }
 
   countExisting(uid: string, ids: readonly string[]): number {

@@ -1,5 +1,5 @@
 /** The messages between the node and the thread of its search index. */
-import type { Collection, DocumentView, Filter } from "../types.ts";
+import type { Collection, DocumentView, Filter, KeywordMatch } from "../types.ts";
 
 /** The options that determine how a graph is built. */
 export interface GraphShape {
@@ -26,10 +26,11 @@ export interface IndexQuery {
   readonly uid: string;
   readonly vector: Float32Array | null;
   readonly text: string | null;
+  readonly match: KeywordMatch;
   readonly filter: Filter | null;
   readonly offset: number;
   readonly limit: number;
-  /** How many documents are ranked. The pages of one search use the same depth, so that they do not overlap. */
+  /** How many documents are ranked. All pages after the first use the same depth, so that they do not overlap. */
   readonly depth: number;
   readonly ef: number;
   /** The weight of the vector score if there is both a vector and text. */
@@ -48,6 +49,8 @@ export interface ListQuery {
   /** In milliseconds since the epoch. */
   readonly deadline: number;
 }
+
+export type CountQuery = Pick<ListQuery, "uid" | "filter" | "deadline">;
 
 export interface IndexTotals {
   readonly documents: number;

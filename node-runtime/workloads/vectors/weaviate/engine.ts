@@ -17,9 +17,10 @@ import { StoreUnavailableError } from "../../../store/errors.ts";
 import { importDirectory, type Offload, type ReferencedValue } from "../../../store/offloaded-store.ts";
 import type { ShardLayout, WorkloadContext } from "../../workload.ts";
 import type { Shortage } from "../capacity.ts";
+import { countListed } from "../count.ts";
 import type { IndexedCollection, VectorEngine } from "../engine.ts";
 import { parseDocumentKey } from "../layout.ts";
-import type { IndexQuery, IndexStats, IndexTotals, ListQuery } from "../local-index/protocol.ts";
+import type { CountQuery, IndexQuery, IndexStats, IndexTotals, ListQuery } from "../local-index/protocol.ts";
 import { indexUnavailable, searchTimedOut, vectorProblem } from "../problems.ts";
 import type { VectorSettings } from "../settings.ts";
 import type { DocumentView } from "../types.ts";
@@ -191,6 +192,10 @@ export class WeaviateEngine implements VectorEngine {
   async listRevisions(query: ListQuery): Promise<Version[]> {
     this.#requireAllIndexed(query.uid);
     return this.#queries.listVersions(query).catch(rethrow);
+  }
+
+  count(query: CountQuery): Promise<number> {
+    return countListed((after, limit) => this.listRevisions({ ...query, after, limit }));
   }
 
   async countExisting(uid: string, ids: readonly string[]): Promise<number> {
