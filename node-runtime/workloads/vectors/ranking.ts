@@ -1,5 +1,7 @@
 /** Ranks documents by vector, by keyword or by both, in the same way on every engine. */
 import type { IndexQuery } from "./local-index/protocol.ts";
+import { hasExactString } from "./tokenizer.ts";
+import type { KeywordMatch } from "./types.ts";
 
 export interface Hit<Key> {
   readonly key: Key;
@@ -10,7 +12,8 @@ export interface Hit<Key> {
 /** Each function returns at least the `depth` best documents if there are that many, the best first. */
 interface Rankers<Key> {
   byVector: (vector: Float32Array, depth: number) => Promise<Hit<Key>[]>;
-  byKeyword: (text: string, depth: number) => Promise<Hit<Key>[]> | Hit<Key>[];
+  /** `match` can differ from that of the query. */
+  byKeyword: (text: string, depth: number, match: KeywordMatch) => Promise<Hit<Key>[]> | Hit<Key>[];
 }
 
 /** A hybrid search fuses at least this many results of each kind. */
@@ -29,22 +32,42 @@ export async function rank<Key>(query: IndexQuery, rankers: Rankers<Key>): Promi
   if (offset + limit <= head.length || head.length < limit) return first;
   const known = new Set(head.map(({ key }) => key));
   const rest = (await rankTo(depth, query, rankers)).filter(({ key }) => !known.has(key));
-  const ceiling = isHybrid ? (head.at(-1)?.score ?? 0) : Infinity;
+  const ceiling = text === null ? Infinity : (head.at(-1)?.score ?? 0);
   return [...head, ...rest.map((hit) => (hit.score > ceiling ? { ...hit, score: ceiling } : hit))];
 }
 
 async function rankTo<Key>(
   wanted: number,
-  { vector, text, alpha }: IndexQuery,
+  { vector, text, match, alpha }: IndexQuery,
   { byVector, byKeyword }: Rankers<Key>,
 ): Promise<Hit<Key>[]> {
-  if (vector === null) return byKeyword(text ?? "", wanted);
+  if (vector === null) return rankKeywords(text ?? "", wanted, match, byKeyword);
   if (text === null) return byVector(vector, wanted);
   const depth = Math.max(wanted, minFusionDepth);
   return fuse([
     { hits: (await byVector(vector, depth)).slice(0, depth), weight: alpha },
-    { hits: await byKeyword(text, depth), weight: 1 - alpha },
+    { hits: await rankKeywords(text, depth, match, byKeyword), weight: 1 - alpha },
   ]);
+}
+
+/**
+ * BM25 ranks a short document with `CVE-2024-1` above a long one with the requested `CVE-2024-3094`. So if the query has an
+ * exact string, the documents that match all of it come first: their scores are raised by the best score.
+ */
+async function rankKeywords<Key>(
+  text: string,
+  wanted: number,
+  match: KeywordMatch,
+  byKeyword: Rankers<Key>["byKeyword"],
+): Promise<Hit<Key>[]> {
+  if (match !== "any" || !hasExactString(text)) return byKeyword(text, wanted, match);
+  const depth = Math.max(wanted, minFusionDepth);
+  const partial = await byKeyword(text, depth, "any");
+  const scores = new Map(partial.map(({ key, score }) => [key, score]));
+  for (const { key, score } of await byKeyword(text, depth, "all")) {
+    scores.set(key, (partial[0]?.score ?? 0) + (scores.get(key) ?? score));
+  }
+  return sortScores(scores).slice(0, wanted);
 }
 
 /** Returns JSON members, each followed by a comma. */
@@ -63,5 +86,9 @@ function fuse<Key>(rankings: readonly { hits: readonly Hit<Key>[]; weight: numbe
       scores.set(key, (scores.get(key) ?? 0) + weight * (spread === 0 ? 1 : (score - lowest) / spread));
     }
   }
+  return sortScores(scores);
+}
+
+function sortScores<Key>(scores: ReadonlyMap<Key, number>): Hit<Key>[] {
   return [...scores].map(([key, score]) => ({ key, score })).sort((left, right) => right.score - left.score);
 }

@@ -72,7 +72,7 @@ test("bounds the work for long field names and for runs of combining marks", () 
   assert.equal(typeof parseMetadata({ ["k".repeat(500)]: values }), "string");
   assert.match(JSON.stringify(parseMetadata({ ["k".repeat(50_000)]: values })), /field names that are too long/);
   assert.deepEqual(
-    tokenize(`a${"\u05b1\u05b0".repeat(5_000)} Café`).map(({ length }) => length),
+    tokenize(`a${"\u0952\u0951".repeat(5_000)} Café`).map(({ length }) => length),
     [31, 4],
   );
 });

@@ -3,7 +3,7 @@ import { DatabaseSync, type SQLInputValue, type StatementSync } from "node:sqlit
 import { LRUCache } from "lru-cache";
 
 /** Increase it if the tables, the tokenizer or the terms change. An index with a different version is rebuilt. */
-export const indexVersion = 1;
+export const indexVersion = 2;
 
 /**
  * A document gets a new `key` with each new vector, and keys are never reused. A graph therefore cannot attribute a distance

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { decodeDocument, readContent, type StoredDocument, toBytes, toVector } from "../layout.ts";
 import type { Filter } from "../types.ts";
-import { tokenize } from "../tokenizer.ts";
+import { joiners, tokenize } from "../tokenizer.ts";
 import type { IndexDatabase } from "./database.ts";
 import type { DocumentChange, ListQuery } from "./protocol.ts";
 import { type Condition, listTerms, toCondition } from "./terms.ts";
@@ -24,6 +24,8 @@ export class DocumentTable {
   lastVectorKey = 0;
   /** Counts deleted and replaced rows, so that a read can tell whether any changed while it paused. */
   changes = 0;
+  /** Called when a replaced document gets a new key. */
+  readonly moveListeners = new Set<(from: number, to: number) => void>();
   readonly #database: IndexDatabase;
   /** Each collection has its own keyword table, so that BM25 uses only its own statistics. */
   readonly #keywords: string;
@@ -83,6 +85,8 @@ export class DocumentTable {
       "INSERT INTO documents VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
       ...[keptKey, this.number, id, digest, revision, bytes, document.metadata, toColumn(document.content)],
     );
+    if (existing !== undefined && keptKey === null)
+      for (const listener of this.moveListeners) listener(existing[0], key);
     this.counts.documents += 1;
     this.counts.bytes += bytes;
     this.#indexFields(key, document.fields, readContent(document.content));
@@ -113,7 +117,7 @@ export class DocumentTable {
     }
     if (content === null) return;
     if (!this.#hasKeywords) {
-      const options = "content = '', contentless_delete = 1, tokenize = 'ascii'";
+      const options = `content = '', contentless_delete = 1, tokenize = "ascii tokenchars '${joiners}'"`;
       this.#database.exec(`CREATE VIRTUAL TABLE ${this.#keywords} USING fts5(text, ${options})`);
       this.#hasKeywords = true;
     }

@@ -6,6 +6,7 @@ import { encodeDocument } from "../layout.ts";
 import { Pacer } from "../pacer.ts";
 import { IndexDatabase } from "./database.ts";
 import { DocumentTable } from "./document-table.ts";
+import { KeywordSearch } from "./keywords.ts";
 import { Matcher } from "./matching.ts";
 
 const size = 5_000;
@@ -60,11 +61,35 @@ test("a list misses no document that is replaced while it pauses", async (t) => 
   }
 });
 
+test("a long query scores each document once, although it is replaced during the search", async (t) => {
+  const pacer = new EagerPacer(Infinity);
+  let pauses = 0;
+  t.mock.method(pacer, "pause", () => {
+    if ((pauses += 1) < 50) put(pauses % 3);
+    return Promise.resolve();
+  });
+  const others = Array.from({ length: 200 }, (_, at) => `other${at}`);
+  for (const words of [
+    ["word", ...others],
+    [...others, "word"],
+  ]) {
+    pauses = 0;
+    const hits = await new KeywordSearch(table, new Matcher(table, null, pacer), pacer).run(
+      words.join(" "),
+      2 * size,
+      "any",
+    );
+    assert.equal(new Set(hits.flatMap(({ key }) => table.read(key, false)?.id ?? [])).size, size);
+    assert.equal(new Set(hits.map(({ score }) => score)).size, 1);
+  }
+});
+
 test("the deadline stops the work of a search", async (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
-  const matcher = new Matcher(table, parseFilter({ group: -1 }, "body"), new EagerPacer(1));
+  const pacer = new EagerPacer(1);
+  const search = new KeywordSearch(table, new Matcher(table, parseFilter({ group: -1 }, "body"), pacer), pacer);
   t.mock.timers.tick(2);
   const probe = t.mock.method(table, "probe").mock;
-  await assert.rejects(matcher.searchKeywords("word", 10), { statusCode: 504 });
+  await assert.rejects(search.run("word", 10, "any"), { statusCode: 504 });
   assert.equal(probe.callCount(), 1);
 });

@@ -1,7 +1,5 @@
-/** Finds the rows that match a filter or keywords. It reads in short steps, so that other requests run in between. */
+/** Finds the rows that match a filter. It reads in short steps, so that other requests run in between. */
 import type { Pacer } from "../pacer.ts";
-import type { Hit } from "../ranking.ts";
-import { toMatchExpression } from "../tokenizer.ts";
 import type { Filter } from "../types.ts";
 import type { DocumentTable, ListedRow } from "./document-table.ts";
 import type { ListQuery } from "./protocol.ts";
@@ -98,42 +96,6 @@ export class Matcher {
     }
   }
 
-  /** Returns the best matches by BM25. */
-  async searchKeywords(text: string, limit: number): Promise<Hit<number>[]> {
-    const expression = toMatchExpression(text);
-    let best: Hit<number>[] = [];
-    for (let after = 0; ;) {
-      const { changes } = this.#table;
-      const { hits, last, isComplete } = this.#scoreStep(expression, after, best[limit - 1]?.score ?? -Infinity);
-      const matching = await this.select(hits.sort(byScore), ({ key }) => key, limit);
-      best = [...best, ...matching].sort(byScore).slice(0, limit);
-      // A document that was replaced meanwhile may have a new, higher key.
-      if (isComplete && this.#table.changes === changes) return best;
-      after = last;
-      await this.#pacer.pause();
-    }
-  }
-
-  #scoreStep(
-    expression: string,
-    after: number,
-    lowest: number,
-  ): { hits: Hit<number>[]; last: number; isComplete: boolean } {
-    const startedAt = performance.now();
-    const hits: Hit<number>[] = [];
-    let last = after;
-    let end: number | undefined;
-    for (const [key, score] of this.#table.scoreKeywords(expression, after)) {
-      if (score > lowest) hits.push({ key, score });
-      last = key;
-      const now = performance.now();
-      // FTS5 counts all matches before it returns the first, and a step must be long enough to be worth that.
-      end ??= now + Math.max(10, 3 * (now - startedAt));
-      if (now > end) return { hits, last, isComplete: false };
-    }
-    return { hits, last, isComplete: true };
-  }
-
   /** A document that was replaced during a pause has a new key, so the check of its old key says nothing. */
   #addReplaced(rows: readonly ListedRow[], matching: readonly ListedRow[]): ListedRow[] {
     const matched = new Set(matching);
@@ -167,8 +129,4 @@ export class Matcher {
     }
     return { filter: { operator: "or", filters }, count };
   }
-}
-
-function byScore(left: Hit<number>, right: Hit<number>): number {
-  return right.score - left.score || left.key - right.key;
 }

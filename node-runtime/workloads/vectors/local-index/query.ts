@@ -1,10 +1,12 @@
 /** Runs a search or a list on a collection's index, and renders the results. */
 import type { JsonParts } from "../../../http/send-json.ts";
+import { readContent, type StoredDocument } from "../layout.ts";
 import { Pacer } from "../pacer.ts";
 import type { DocumentView } from "../types.ts";
 import { toScores } from "../distance.ts";
 import { rank, renderScores } from "../ranking.ts";
 import { DocumentList, renderDocument } from "../render.ts";
+import { createContentTest, KeywordSearch } from "./keywords.ts";
 import { Matcher } from "./matching.ts";
 import type { CollectionIndex } from "./collection-index.ts";
 import { NearestSearch, NeedsLock, type SearchOptions } from "./nearest.ts";
@@ -21,7 +23,7 @@ export async function runQuery(index: CollectionIndex, query: IndexQuery, option
   const { changes } = table;
   const matcher = new Matcher(table, filter, pacer);
   const hits = await rank(query, {
-    byKeyword: (text, depth) => matcher.searchKeywords(text, depth),
+    byKeyword: (text, depth, match) => new KeywordSearch(table, matcher, pacer).run(text, depth, match),
     byVector: async (vector, depth) => {
       const neighbors = await new NearestSearch(index, { ...query, depth }, vector, {
         threads: options.threads,
@@ -31,13 +33,20 @@ export async function runQuery(index: CollectionIndex, query: IndexQuery, option
       return neighbors.map(({ key, distance }) => ({ key, ...toScores(distance, index.collection.distance) }));
     },
   });
+  let hasKeywords: ((content: string) => boolean) | undefined;
+  const stillMatches = ({ id, document }: { id: string; document: StoredDocument }): boolean => {
+    if (matcher.recheck(id) === undefined) return false;
+    if (query.vector !== null) return true;
+    hasKeywords ??= createContentTest(query.text ?? "", query.match);
+    return hasKeywords(readContent(document.content) ?? "");
+  };
   const results = new DocumentList();
   let missing = false;
   for (const hit of hits.slice(offset)) {
     if (pacer.isDue) await pacer.pause();
     const row = table.read(hit.key, view.includeVector);
-    // A document whose metadata has changed keeps its key.
-    if (row === undefined || (table.changes !== changes && matcher.recheck(row.id) === undefined)) {
+    // A document whose metadata or content has changed keeps its key.
+    if (row === undefined || (table.changes !== changes && !stillMatches(row))) {
       missing = true;
       continue;
     }

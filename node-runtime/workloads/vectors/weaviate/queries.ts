@@ -71,7 +71,7 @@ export class Queries {
           }),
         ),
       byKeyword: (text, depth) => {
-        const keywords = joinKeywords(tokenizeQuery(text));
+        const keywords = joinKeywords(tokenizeQuery(text, "any"));
         if (keywords === "") return [];
         return run(
           {
