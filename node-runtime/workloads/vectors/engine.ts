@@ -23,6 +23,8 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   readonly isOpen: boolean;
   /** By name. */
   readonly collections: ReadonlyMap<string, IndexedCollection>;
+  /** The name of the collection that each alias points to. */
+  readonly aliases: ReadonlyMap<string, string>;
   /** What counts toward the limits of this node. */
   readonly totals: IndexTotals;
   /** @throws store errors */

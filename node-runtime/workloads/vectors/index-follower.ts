@@ -65,6 +65,10 @@ export class IndexFollower implements VectorEngine {
     return this.#current.collections;
   }
 
+  get aliases(): ReadonlyMap<string, string> {
+    return this.#current.aliases;
+  }
+
   get totals(): IndexTotals {
     return this.#current.totals;
   }

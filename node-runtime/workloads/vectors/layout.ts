@@ -1,6 +1,7 @@
 /**
  * The workload's keys and values in the store (format version 2):
  * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, created_at}`
+ * - `vectors/aliases/all`: `{format, aliases: [[ALIAS, COLLECTION]]}`. With one key, a reader never sees a part of a change
  * - `vectors/documents/UID/ID`: `{content | content_zstd, metadata, vector}`; a vector is little-endian float32 in base64.
  *   With Weaviate, the value is later replaced by `@REVISION:DIGEST`. Version 1 is the same without such references
  * - `vectors/dropped/UID`: marks a deleted collection whose documents still have to be removed
@@ -12,6 +13,7 @@ import { StoreFormatError } from "../../store/errors.ts";
 import type { Entry } from "../../store/store.ts";
 import type { Collection } from "./types.ts";
 
+export const aliasesKey = "vectors/aliases/all";
 export const collectionsPrefix = "vectors/collections/";
 export const documentsPrefix = "vectors/documents/";
 export const droppedPrefix = "vectors/dropped/";
@@ -59,6 +61,23 @@ export function decodeCollection({ key, value }: Pick<Entry, "key" | "value">): 
   }
   const { uid, dimension, distance, embedding_model: embeddingModel, created_at: createdAt } = data;
   return { name, uid, dimension, distance, embeddingModel, createdAt };
+}
+
+const storedAliases = z.object({ format: z.literal(1), aliases: z.array(z.tuple([z.string(), z.string()])) });
+
+export function encodeAliases(aliases: ReadonlyMap<string, string>): string {
+  return JSON.stringify({ format: 1, aliases: [...aliases] });
+}
+
+/**
+ * @param value undefined if the key does not exist
+ * @throws StoreFormatError if a newer release wrote the aliases
+ */
+export function decodeAliases(value: string | undefined): ReadonlyMap<string, string> {
+  if (value === undefined) return new Map();
+  const { data } = storedAliases.safeParse(JSON.parse(value));
+  if (data !== undefined) return new Map(data.aliases);
+  throw new StoreFormatError("the aliases have a format that this release cannot read; upgrade the node");
 }
 
 export interface StoredDocument {

@@ -1,11 +1,14 @@
 /** Copies the store's collections and documents into an open search index, and keeps the copy current. */
 import { createProgressCounter } from "../../common/progress.ts";
+import { getPrefixEnd } from "../../store/keys.ts";
 import { pagesWithPrefix } from "../../store/pages.ts";
 import type { Store, WatchEvent } from "../../store/store.ts";
 import type { WorkerClient } from "../../common/worker-rpc.ts";
 import type { IndexedCollection } from "./engine.ts";
 import {
+  aliasesKey,
   collectionsPrefix,
+  decodeAliases,
   decodeCollection,
   documentKey,
   documentsPrefix,
@@ -30,6 +33,7 @@ let lastVersion = 0;
 export class Replicator {
   /** By name. */
   readonly collections = new Map<string, IndexedCollection>();
+  aliases: ReadonlyMap<string, string> = new Map();
   totals: IndexTotals = { documents: 0, memoryBytes: 0, storedBytes: 0 };
   readonly index: WorkerClient<LocalIndex>;
   readonly #store: Pick<Store, "range">;
@@ -52,8 +56,12 @@ export class Replicator {
    * @returns the revision after which {@link apply} must continue
    */
   async reconcile(trust: "digest" | "nothing", signal: AbortSignal): Promise<ReconcileResult & { revision: number }> {
-    const { entries, revision } = await this.#store.range({ prefix: collectionsPrefix });
-    const stored = entries.map(decodeCollection);
+    // One range has the aliases and the collections at the same revision.
+    const { entries, revision } = await this.#store.range({
+      start: aliasesKey,
+      end: getPrefixEnd(collectionsPrefix) ?? "",
+    });
+    const stored = entries.filter(({ key }) => key.startsWith(collectionsPrefix)).map(decodeCollection);
     const uids = new Set(stored.map(({ uid }) => uid));
     for (const [name, { collection }] of this.collections) if (!uids.has(collection.uid)) await this.#drop(name);
     const result = { checked: 0, repaired: 0, revision };
@@ -63,6 +71,7 @@ export class Replicator {
       result.checked += checked;
       result.repaired += repaired;
     }
+    this.aliases = decodeAliases(entries.find(({ key }) => key === aliasesKey)?.value);
     return result;
   }
 
@@ -82,10 +91,19 @@ export class Replicator {
         await this.#drop(name);
         // A standby that copies the primary's keys may receive the documents before their collection.
         if (created !== undefined) await this.#copy(created, "digest", signal);
+      } else if (key === aliasesKey) {
+        // An alias must not lead to a collection that lacks earlier writes.
+        await this.#flush(pending, signal);
+        this.aliases = decodeAliases(event.type === "put" ? event.entry.value : undefined);
       } else if (key.startsWith(droppedPrefix) && event.type === "put") {
         this.#onDropped();
       }
     }
+    await this.#flush(pending, signal);
+  }
+
+  /** @param pending by UID; it is emptied */
+  async #flush(pending: Map<string, DocumentChange[]>, signal: AbortSignal): Promise<void> {
     if (pending.size === 0) return;
     for (const indexed of this.collections.values()) {
       const { uid } = indexed.collection;
@@ -96,6 +114,7 @@ export class Replicator {
         indexed.version = lastVersion += 1;
       }
     }
+    pending.clear();
   }
 
   async #copy(

@@ -4,6 +4,7 @@ import { usesWeaviate } from "./engine.ts";
 
 export const data: WorkloadData = {
   keyspaces: [
+    { prefix: "vectors/aliases/", backup: true, replication: "standby", isClientWrite: () => true },
     { prefix: "vectors/collections/", backup: true, replication: "standby", isClientWrite: () => true },
     { prefix: "vectors/documents/", backup: true, replication: "standby", isClientWrite: () => true },
     // These keys only schedule the cleanup of a deleted collection.

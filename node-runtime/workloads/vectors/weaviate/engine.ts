@@ -103,6 +103,10 @@ export class WeaviateEngine implements VectorEngine {
     return this.#deps.mirror.collections;
   }
 
+  get aliases(): ReadonlyMap<string, string> {
+    return this.#deps.mirror.aliases;
+  }
+
   /** @throws ApiProblem, so that writes do not pile up in etcd while Weaviate cannot take them */
   get totals(): IndexTotals {
     const { failure } = this;

@@ -5,7 +5,15 @@ import { importKey, parseReference } from "../../../store/offloaded-store.ts";
 import type { Operation, Store, WatchEvent } from "../../../store/store.ts";
 import { Watermark } from "../../../common/watermark.ts";
 import type { IndexedCollection } from "../engine.ts";
-import { collectionsPrefix, decodeCollection, documentsPrefix, droppedPrefix, parseDocumentKey } from "../layout.ts";
+import {
+  aliasesKey,
+  collectionsPrefix,
+  decodeAliases,
+  decodeCollection,
+  documentsPrefix,
+  droppedPrefix,
+  parseDocumentKey,
+} from "../layout.ts";
 import type { Collection } from "../types.ts";
 import * as records from "./records.ts";
 
@@ -19,6 +27,7 @@ export class Mirror {
   readonly incomplete = new Set<string>();
   /** Weaviate's errors for the documents that it rejects, by UID and ID. No inner map is empty. */
   readonly rejected = new Map<string, Map<string, string>>();
+  aliases: ReadonlyMap<string, string> = new Map();
   secret: string | undefined;
   pendingMoves = 0;
   /** The revision at which `pendingMoves` was last set. */
@@ -114,7 +123,7 @@ export class Mirror {
   }
 
   async #follow(signal: AbortSignal): Promise<number> {
-    const prefixes = [collectionsPrefix, records.recordsPrefix, importKey];
+    const prefixes = [aliasesKey, collectionsPrefix, records.recordsPrefix, importKey];
     const { results, revision } = await this.#store.txn({
       then: prefixes.map((prefix) => ({ operation: "range", prefix })),
     });
@@ -122,6 +131,7 @@ export class Mirror {
     for (const map of [this.collections, this.collectionsByUid, this.instances, this.incomplete, this.rejected])
       map.clear();
     this.importer = undefined;
+    this.aliases = new Map();
     for (const { key, value, modRevision } of entries)
       this.#set(key, value, key === records.suspectWritesKey ? modRevision : revision);
     this.failure = null;
@@ -191,6 +201,7 @@ export class Mirror {
     } else if (key === records.secretKey) this.secret = value;
     else if (key === records.pendingMovesKey) [this.pendingMoves, this.movesRevision] = [Number(value ?? 0), revision];
     else if (key === records.suspectWritesKey) this.suspectBefore = revision;
+    else if (key === aliasesKey) this.aliases = decodeAliases(value);
     else if (key === importKey) this.importer = value;
     else if (key.startsWith(droppedPrefix)) this.#onDropped();
   }
