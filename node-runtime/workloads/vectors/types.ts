@@ -1,5 +1,7 @@
 /** The types that the API, the store and the search index share. */
 
+export type { Bound, Filter, Scalar } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
+
 export type Distance = "cosine" | "dot" | "l2";
 
 export interface Collection {
@@ -11,21 +13,6 @@ export interface Collection {
   /** Null if the node does not embed text for this collection. */
   readonly embeddingModel: string | null;
   readonly createdAt: string;
-}
-
-export type Scalar = string | number | boolean | null;
-
-/** A validated metadata filter. A condition on a field matches if any of the field's values does. */
-export type Filter =
-  | { readonly operator: "and" | "or"; readonly filters: readonly Filter[] }
-  | { readonly operator: "not"; readonly filter: Filter }
-  | { readonly operator: "exists"; readonly field: string }
-  | { readonly operator: "in"; readonly field: string; readonly values: readonly Scalar[] }
-  | { readonly operator: "range"; readonly field: string; readonly bounds: readonly Bound[] };
-
-export interface Bound {
-  readonly operator: "<" | "<=" | ">" | ">=";
-  readonly value: number;
 }
 
 /** How a response presents documents. */

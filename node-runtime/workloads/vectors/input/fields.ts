@@ -1,12 +1,13 @@
 /** Schemas and helpers that the request parsers share. */
 import { isUtf8 } from "node:buffer";
-import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import * as z from "zod";
 // Using `z.core` as a value would add all of zod, with every locale, to the bundle.
 import { toDotPath } from "zod/v4/core";
 import { invalidFields } from "../../../http/error-handlers.ts";
 import { decodeJsonText } from "../../../http/json-body.ts";
 import { consistencyLevels } from "../read-barrier.ts";
+
+export { describeValue } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 
 export interface FieldFault {
   readonly field: string;
@@ -45,12 +46,6 @@ export const documentId = text
 /** These fields have parsers of their own, which are faster or locate faults more precisely. */
 export const vectorField = z.custom<unknown>().meta({ type: "array", items: { type: "number" } });
 export const objectField = z.custom<unknown>().meta({ type: "object", additionalProperties: true });
-
-export function describeValue(value: unknown): string {
-  if (value === undefined) return "nothing";
-  if (typeof value === "string") return "a string";
-  return Array.isArray(value) ? "an array" : isMap(value) ? "an object" : JSON.stringify(value);
-}
 
 /** A larger text is a single document, so it can have only the values of one vector and its metadata. */
 export const smallBodyBytes = 1024 * 1024;

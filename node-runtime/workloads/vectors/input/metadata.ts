@@ -1,7 +1,11 @@
 /** Validates the metadata of a document, and lists its fields. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
+import { isDateField, parseDate, toDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
+import { checkScalar } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { Scalar } from "../types.ts";
 import { describeValue, type FieldFault } from "./fields.ts";
+
+export { isDateField };
 
 const maxBytes = 64 * 1024;
 const maxDepth = 32;
@@ -10,14 +14,6 @@ const maxDepth = 32;
 const maxValues = 4_096;
 /** The index processes the whole dotted name for each value. This limits their sum. */
 const maxNameCharacters = 512 * maxValues;
-
-/** Returns why a string or number cannot be stored or compared exactly, or undefined if it can. */
-export function checkScalar(value: unknown): string | undefined {
-  if (typeof value === "string" && !value.isWellFormed()) return "must not contain a lone surrogate";
-  if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return undefined;
-  // Parsing has already rounded it, so two different 64-bit IDs would compare as equal.
-  return "is outside the range of exact integers (±2^53); send it as a string";
-}
 
 /** @returns JSON text, or a fault whose field is relative to the metadata */
 export function parseMetadata(metadata: unknown): string | FieldFault {
@@ -44,14 +40,15 @@ export function parseMetadata(metadata: unknown): string | FieldFault {
   const bytes = Buffer.byteLength(json);
   if (bytes > maxBytes) return { field: "", message: `has ${bytes} bytes, more than the limit of ${maxBytes}` };
   let names = 0;
-  if (bytes * values > maxNameCharacters) visitFields(metadata, (name) => (names += name.length));
+  if (bytes * values > maxNameCharacters)
+    visitFields(metadata, (name) => (names += isDateField(name) ? 0 : name.length));
   if (names <= maxNameCharacters) return json;
   return { field: "", message: `has field names that are too long for ${values} values; shorten them` };
 }
 
 /**
  * Calls `visit` for each value, with undefined for an object or an array. Nested fields have dotted names, and the elements of
- * an array have the array's name.
+ * an array have the array's name. A date is visited again as a number, under a name for which {@link isDateField} is true.
  */
 export function visitFields(
   metadata: object,
@@ -60,8 +57,12 @@ export function visitFields(
 ): void {
   for (const [name, value] of Object.entries(metadata) as [string, Scalar | object][]) {
     const field = parent === undefined ? name : Array.isArray(metadata) ? parent : `${parent}.${name}`;
+    // No filter can name such a field, and its numbers must not pass for dates.
+    if (isDateField(field)) continue;
     const isNested = typeof value === "object" && value !== null;
     visit(field, isNested ? undefined : value);
+    const date = typeof value === "string" ? parseDate(value) : undefined;
+    if (date !== undefined) visit(toDateField(field), date);
     if (isNested) visitFields(value, visit, field);
   }
 }

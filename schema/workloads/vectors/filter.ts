@@ -1,0 +1,158 @@
+/** Parses metadata filters, of requests and of API keys. Anything unclear is an error, because a misread filter could delete the wrong documents. */
+import { isMap } from "../../kit/maps.ts";
+import { parseDate, toDateField } from "./dates.ts";
+
+export type Scalar = string | number | boolean | null;
+
+/** A validated metadata filter. A condition on a field matches if any of the field's values does. */
+export type Filter =
+  | { readonly operator: "and" | "or"; readonly filters: readonly Filter[] }
+  | { readonly operator: "not"; readonly filter: Filter }
+  | { readonly operator: "exists"; readonly field: string }
+  | { readonly operator: "in"; readonly field: string; readonly values: readonly Scalar[] }
+  | { readonly operator: "range"; readonly field: string; readonly bounds: readonly Bound[] };
+
+export interface Bound {
+  readonly operator: "<" | "<=" | ">" | ">=";
+  readonly value: number;
+}
+
+export class FilterError extends Error {
+  /** A dotted path that starts with `filter`. */
+  readonly field: string;
+
+  constructor(field: string, message: string) {
+    super(message);
+    this.field = field;
+  }
+}
+
+const limits = { conditions: 100, values: 1_000, depth: 8 };
+
+const rangeOperators = new Map<string, Bound["operator"]>([
+  ["$gt", ">"],
+  ["$gte", ">="],
+  ["$lt", "<"],
+  ["$lte", "<="],
+]);
+
+export function describeValue(value: unknown): string {
+  if (value === undefined) return "nothing";
+  if (typeof value === "string") return "a string";
+  return Array.isArray(value) ? "an array" : isMap(value) ? "an object" : JSON.stringify(value);
+}
+
+/** Returns why a string or number cannot be stored or compared exactly, or undefined if it can. */
+export function checkScalar(value: unknown): string | undefined {
+  if (typeof value === "string" && /\p{Surrogate}/u.test(value)) return "must not contain a lone surrogate";
+  if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return undefined;
+  // Parsing has already rounded it, so two different 64-bit IDs would compare as equal.
+  return "is outside the range of exact integers (±2^53); send it as a string";
+}
+
+/** @throws FilterError, also for an empty filter */
+export function compileFilter(value: unknown): Filter {
+  return new FilterParser().parse(value, "filter", 0);
+}
+
+/**
+ * Like {@link compileFilter}, but rejects null. Pulumi omits null values, which would widen the filter.
+ * @throws FilterError
+ */
+export function compileKeyFilter(value: unknown): Filter {
+  return new FilterParser(false).parse(value, "filter", 0);
+}
+
+class FilterParser {
+  readonly #allowsNull: boolean;
+  #conditions = 0;
+  #values = 0;
+
+  constructor(allowsNull = true) {
+    this.#allowsNull = allowsNull;
+  }
+
+  parse(value: unknown, path: string, depth: number): Filter {
+    if (!isMap(value)) return this.#fail(path, `must be an object, got ${describeValue(value)}`);
+    if (depth > limits.depth) return this.#fail("filter", `must be nested at most ${limits.depth} levels deep`);
+    const filters = Object.entries(value).flatMap(([name, operand]): Filter[] => {
+      const at = `${path}.${name.slice(0, 64)}`;
+      if (name === "$and" || name === "$or") {
+        if (!Array.isArray(operand) || operand.length === 0)
+          return this.#fail(at, "must be a non-empty array of filters");
+        const parts = operand.map((inner, index) => this.parse(inner, `${at}[${index}]`, depth + 1));
+        return [{ operator: name === "$and" ? "and" : "or", filters: parts }];
+      }
+      if (name.startsWith("$")) return this.#fail(at, "is not an operator; filters are combined with $and and $or");
+      const field = this.#scalar(name, path) as string;
+      return isMap(operand) ? this.#conditionsOf(field, operand, at) : [this.#condition(field, "$eq", operand, at)];
+    });
+    return filters.length === 0 ? this.#fail(path, "must not be empty") : { operator: "and", filters };
+  }
+
+  #conditionsOf(field: string, operators: Record<string, unknown>, path: string): Filter[] {
+    const filters: Filter[] = [];
+    const numbers: Bound[] = [];
+    const dates: Bound[] = [];
+    for (const [name, operand] of Object.entries(operators)) {
+      const at = `${path}.${name.slice(0, 64)}`;
+      const operator = rangeOperators.get(name);
+      if (operator === undefined) filters.push(this.#condition(field, name, operand, at));
+      else if (typeof operand === "number") numbers.push({ operator, value: this.#scalar(operand, at) as number });
+      else dates.push({ operator, value: this.#date(operand, at) });
+    }
+    if (numbers.length > 0 && dates.length > 0) return this.#fail(path, "must not mix numbers and dates in one range");
+    if (numbers.length > 0) filters.push(this.#count({ operator: "range", field, bounds: numbers }));
+    if (dates.length > 0) filters.push(this.#count({ operator: "range", field: toDateField(field), bounds: dates }));
+    return filters.length === 0 ? this.#fail(path, "must have an operator") : filters;
+  }
+
+  #condition(field: string, operator: string, operand: unknown, path: string): Filter {
+    let filter: Filter;
+    if (operator === "$eq" || operator === "$ne") {
+      filter = { operator: "in", field, values: [this.#scalar(operand, path)] };
+    } else if (operator === "$in" || operator === "$nin") {
+      if (!Array.isArray(operand)) return this.#fail(path, `must be an array, got ${describeValue(operand)}`);
+      if ((this.#values += operand.length) > limits.values) {
+        return this.#fail("filter", `must have at most ${limits.values} values in $in and $nin`);
+      }
+      filter = { operator: "in", field, values: operand.map((item, index) => this.#scalar(item, `${path}[${index}]`)) };
+    } else if (operator === "$exists") {
+      if (typeof operand !== "boolean") return this.#fail(path, `must be true or false, got ${describeValue(operand)}`);
+      filter = { operator: "exists", field };
+    } else {
+      const known = "$eq, $ne, $in, $nin, $gt, $gte, $lt, $lte or $exists";
+      return this.#fail(path, `is not an operator; use ${known}, and write a nested field as "outer.inner"`);
+    }
+    const isNegated = operator === "$ne" || operator === "$nin" || (operator === "$exists" && operand === false);
+    return this.#count(isNegated ? { operator: "not", filter } : filter);
+  }
+
+  #date(value: unknown, path: string): number {
+    const isString = typeof value === "string";
+    const given = isString ? JSON.stringify(value.slice(0, 64)) : describeValue(value);
+    const expected = "a number or a valid ISO 8601 date, such as 2026-01-31 or 2026-01-31T08:00:00+01:00";
+    return (isString ? parseDate(value) : undefined) ?? this.#fail(path, `must be ${expected}, got ${given}`);
+  }
+
+  #scalar(value: unknown, path: string): Scalar {
+    if (value === null && !this.#allowsNull) return this.#fail(path, "must not be null; use $exists");
+    if (value === undefined || (typeof value === "object" && value !== null)) {
+      const hint = Array.isArray(value) ? "; use $in to match one of several values" : "";
+      return this.#fail(path, `must be a string, a number, a boolean or null, got ${describeValue(value)}${hint}`);
+    }
+    const fault = checkScalar(value);
+    return fault === undefined ? (value as Scalar) : this.#fail(path, fault);
+  }
+
+  #count(filter: Filter): Filter {
+    this.#conditions += 1;
+    return this.#conditions > limits.conditions
+      ? this.#fail("filter", `must have at most ${limits.conditions} conditions`)
+      : filter;
+  }
+
+  #fail(field: string, message: string): never {
+    throw new FilterError(field, message);
+  }
+}
