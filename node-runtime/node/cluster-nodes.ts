@@ -21,6 +21,7 @@ export function describeNodes(config: NodeConfig, entries: readonly NodeEntry[])
           ? listed && getPeerApiUrl(config, listed)
           : resolveNodeApiUrl(config, { nodeId, address: presence.address }),
       region: presence?.region ?? undefined,
+      ...(presence?.format_version !== undefined && { formatVersion: presence.format_version }),
     };
   });
 }

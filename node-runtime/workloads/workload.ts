@@ -32,6 +32,8 @@ export interface ClusterNode {
   /** Undefined if the node is down and this node's config does not list it. */
   readonly apiUrl: string | undefined;
   readonly region: string | undefined;
+  /** See {@link Workload.formatVersion}. Undefined if the node is down. */
+  readonly formatVersion?: number | undefined;
 }
 
 /** Revisions of `localStore`. Each is Infinity if that kind of restore point is disabled, and 0 if there is none yet. */
@@ -190,6 +192,8 @@ export interface Workload {
    * background checks.
    */
   redundancy?(): Redundancy;
+  /** The latest version of its shared data that this node supports. A migration waits until all nodes report it. */
+  formatVersion?(): number | undefined;
   /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */
   activity(): Promise<Record<string, unknown>>;
   /** For the shard routes under `/admin`, which respond with 501 without it. */

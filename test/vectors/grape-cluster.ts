@@ -210,3 +210,16 @@ export async function assertFound(client: VectorClient, seeds: readonly number[]
     assert.equal(body["content"], `document ${seed}`);
   }
 }
+
+/** Follows the cursor to the end. */
+export async function listAll(client: VectorClient, filter: object = {}): Promise<{ id: string; vector: number[] }[]> {
+  const documents: { id: string; vector: number[] }[] = [];
+  const path = `documents?limit=700&include_vector=true&filter=${encodeURIComponent(JSON.stringify(filter))}`;
+  for (let cursor: string | null = ""; cursor !== null;) {
+    const { status, body } = await client.send("GET", `${path}&cursor=${cursor}`);
+    assert.equal(status, 200, JSON.stringify(body));
+    documents.push(...(body["documents"] as typeof documents));
+    cursor = body["next_cursor"] as string | null;
+  }
+  return documents;
+}

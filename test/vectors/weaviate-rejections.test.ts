@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
 import { collectionKey, documentKey, encodeDocument } from "../../node-runtime/workloads/vectors/layout.ts";
 import type { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
-import { toClassName } from "../../node-runtime/workloads/vectors/weaviate/objects.ts";
+import { toClassName } from "../../node-runtime/workloads/vectors/weaviate/classes.ts";
 import { createBackupFolder, runProcess } from "../backups/restore-support.ts";
 import { until } from "../support/until.ts";
 import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant } from "./grape-cluster.ts";
@@ -80,7 +80,7 @@ test("a rejected write is not acknowledged, and is indexed once Weaviate accepts
   for (const name of ["repaired", "deleted"]) {
     await client.post("collections", { name });
     // The first vector of a class determines its dimension.
-    const object = { class: toClassName(await readUid(cluster, name)), vector: [1, 2] };
+    const object = { class: toClassName(await readUid(cluster, name), 1), vector: [1, 2] };
     await weaviate.rest("POST", "objects?consistency_level=ALL", object);
     const problem = await expectUnavailable(write(name, [documentOf(0)]), /the write is stored.*"d0"/);
     assert.equal(problem["outcome"], "unknown");
@@ -94,7 +94,7 @@ test("a rejected write is not acknowledged, and is indexed once Weaviate accepts
   await client.post("documents/batch", batchOf(0, 10));
 
   await client.send("DELETE", "collections/deleted");
-  await weaviate.rest("DELETE", `schema/${toClassName(await readUid(cluster, "repaired"))}`);
+  await weaviate.rest("DELETE", `schema/${toClassName(await readUid(cluster, "repaired"), 1)}`);
   await until("no document is rejected", 60_000, async () => {
     assert.deepEqual(await cluster.readEtcd("node-1", markers), []);
     assert.deepEqual(await client.searchIds({ collection: "repaired", vector: documentOf(0).vector }), ["d0"]);
@@ -108,7 +108,7 @@ test("a write waits if Weaviate accepts no object at all", async (t) => {
   const client = cluster.client("node-1");
   await client.post("documents/batch", batchOf(0, 1));
   const weaviate = await cluster.connectWeaviate("node-1");
-  const shards = `schema/${toClassName(await readUid(cluster, "default"))}/shards`;
+  const shards = `schema/${toClassName(await readUid(cluster, "default"), 1)}/shards`;
   const [{ name }] = await weaviate.rest<[{ name: string }]>("GET", shards);
   await weaviate.rest("PUT", `${shards}/${name}`, { status: "READONLY" });
   const write = client.send("POST", "documents/batch", batchOf(1, 1));

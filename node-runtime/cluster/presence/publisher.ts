@@ -46,6 +46,7 @@ interface PresenceSources {
   peer: { peerId: string; addresses: readonly string[] } | null;
   ready: boolean;
   redundancy?: Redundancy | undefined;
+  formatVersion?: number | undefined;
   keys: NonNullable<PresenceRecord["keys"]>;
   /** Whether the node has been notified of an upcoming stop. */
   stopping: boolean;
@@ -59,6 +60,7 @@ export function createPresenceRecord({
   peer,
   ready,
   redundancy,
+  formatVersion,
   keys,
   stopping,
   problems = [],
@@ -78,6 +80,7 @@ export function createPresenceRecord({
     rack: node.rack ?? null,
     labels: node.labels,
     version: identity.version,
+    ...(formatVersion !== undefined && { format_version: formatVersion }),
     started_at: identity.startedAt.toISOString(),
     ready,
     ...(redundancy && { redundancy: toRedundancyReport(redundancy) }),

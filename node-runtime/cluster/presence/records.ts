@@ -20,6 +20,8 @@ export const presenceRecord = z.object({
   rack: z.string().nullable(),
   labels: z.record(z.string(), z.string()),
   version: z.string(),
+  /** Of the workload's shared data. */
+  format_version: z.int().optional(),
   started_at: z.string(),
   ready: z.boolean(),
   redundancy: redundancyReport.optional(),

@@ -103,6 +103,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
         peer: node.started.peer ?? null,
         ready: state.phase === "ready",
         redundancy: getRedundancy(deps),
+        formatVersion: deps.slot.workload.formatVersion?.(),
         keys: deps.keys.describe(),
         problems: deps.faultTolerance.reportProblems(),
         stopping: state.stopAnnounced(deps.now()),

@@ -15,7 +15,7 @@ import { testApiContract } from "./testing/api-contract.ts";
 import { VectorClient } from "./testing/client.ts";
 import type { Collection } from "./types.ts";
 import { describeLaunch } from "./weaviate/environment.ts";
-import { defineClass } from "./weaviate/objects.ts";
+import { defineClass } from "./weaviate/classes.ts";
 
 async function start(t: TestContext, vectors: object) {
   const node = await startTestNode(t, { system: "grape", vectors: { dimension: 3, ...vectors } });
@@ -127,12 +127,18 @@ test("the index options reach the local index and Weaviate's class", () => {
   const { shape, rebuildThreshold, searchThreads } = settings.index;
   assert.deepEqual([shape, rebuildThreshold, searchThreads], [{ m: 12, efConstruction: 34, binary: true }, 1_234, 11]);
   const collection = { uid: "0123456789abcdef", distance: "dot" } as Collection;
-  assert.partialDeepStrictEqual(defineClass(collection, settings, 1), {
+  const define = ({ index, weaviate, search }: typeof settings) =>
+    defineClass(
+      collection,
+      { generation: 1, shape: index.shape, shards: weaviate.shards },
+      { factor: 1, ef: search.ef },
+    );
+  assert.partialDeepStrictEqual(define(settings), {
     vectorIndexConfig: { maxConnections: 12, efConstruction: 34, ef: 56, bq: { enabled: true } },
     shardingConfig: { desiredCount: 7 },
   });
   const flat = vectorSettings(configure({ index: { type: "flat" } }));
-  assert.partialDeepStrictEqual(defineClass(collection, flat, 1), { vectorIndexType: "flat" });
+  assert.partialDeepStrictEqual(define(flat), { vectorIndexType: "flat" });
 });
 
 test("the Weaviate options reach its process and its supervisor", () => {

@@ -40,7 +40,7 @@ export class Capacity {
   async reserve(collection: Collection, ids: readonly string[], vectors: number, bytes: number): Promise<Reservation> {
     const disk = await this.#checkDisk(bytes);
     if (disk !== undefined) throw this.reject(disk);
-    const { shape } = this.#settings().index;
+    const shape = this.#engine.getShape ? this.#engine.getShape(collection.uid) : this.#settings().index.shape;
     const perVector = shape === null ? 0 : estimateVectorMemory(collection.dimension, shape.m, shape.binary);
     const needed = { documents: ids.length, memoryBytes: vectors * perVector, storedBytes: bytes };
     const perDocument = bytes / ids.length;

@@ -3,7 +3,7 @@ import type { JsonParts } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { Workload } from "../workload.ts";
 import type { Shortage } from "./capacity.ts";
-import type { CountQuery, IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
+import type { CountQuery, GraphShape, IndexQuery, IndexStats, IndexTotals, ListQuery } from "./local-index/protocol.ts";
 import type { Collection, DocumentView } from "./types.ts";
 
 export interface IndexedCollection {
@@ -15,6 +15,7 @@ export interface IndexedCollection {
 /** Revisions are those of the local store. Reads throw ApiProblem `index-unavailable` if the engine cannot serve them. */
 export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "drain" | "redundancy"> {
   readonly name: "usearch" | "weaviate";
+  readonly formatVersion?: number;
   /** The revision up to which this node has followed the store. */
   readonly revision: number;
   /** Why the engine does not follow the store. Null if it does. */
@@ -52,6 +53,8 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   stats(exact: boolean): Promise<IndexStats>;
   /** Compares every indexed document with the store, and corrects it. */
   repair(acceptPartialData?: boolean): Promise<{ checked: number; repaired: number }>;
+  /** The options of a collection's graph, if they can differ from the settings for a while. */
+  getShape?(uid: string): GraphShape | null;
   /** A limit that another member has reached. */
   remoteShortage?(): Shortage | undefined;
   /** The state of the replicas on all members. */

@@ -65,6 +65,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     },
     health: () => Promise.resolve(monitor.health()),
     redundancy: () => engine.redundancy?.() ?? { missingCopies: 0, acceptsWrites: true },
+    formatVersion: () => engine.formatVersion,
     activity: () => Promise.resolve(monitor.activity()),
     shards: () => monitor.shards(),
     repairIndex: (acceptPartialData) => engine.repair(acceptPartialData),

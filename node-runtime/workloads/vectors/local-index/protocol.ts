@@ -38,6 +38,7 @@ export interface IndexQuery {
   readonly view: DocumentView;
   /** In milliseconds since the epoch. */
   readonly deadline: number;
+  readonly allowsStale?: boolean;
 }
 
 export interface ListQuery {
@@ -48,9 +49,11 @@ export interface ListQuery {
   readonly limit: number;
   /** In milliseconds since the epoch. */
   readonly deadline: number;
+  /** Whether a replica that is catching up may respond. */
+  readonly allowsStale?: boolean;
 }
 
-export type CountQuery = Pick<ListQuery, "uid" | "filter" | "deadline">;
+export type CountQuery = Pick<ListQuery, "uid" | "filter" | "deadline" | "allowsStale">;
 
 export interface IndexTotals {
   readonly documents: number;

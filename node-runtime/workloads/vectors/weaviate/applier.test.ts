@@ -37,6 +37,7 @@ async function setUp(t: TestContext) {
   const record = (action: string, versions: readonly Version[]) =>
     calls.push(...versions.map(({ id }) => `${action} ${id}`));
   const objects = {
+    skipped: new Set<string>(),
     ensureClass: () => undefined,
     put: (_: unknown, versions: Version[]): unknown => record("put", versions),
     delete: (_: unknown, versions: Version[]) => record("delete", versions),

@@ -66,10 +66,24 @@ export class Applier {
       return;
     }
     await this.#sweepAll(applied === 0 ? "unsent" : "unknown");
-    progress.applied = startRevision;
+    this.#advance(startRevision);
     progress.inheritedBacklog = "queued";
     await progress.save();
     await this.#follow();
+  }
+
+  /** The record that acknowledges a write also names the instances that may lack it, so that no read can ask them. */
+  #advance(revision: number): void {
+    const { objects, mirror } = this.#deps;
+    const progress = this.#progress;
+    progress.applied = revision;
+    if (objects.skipped.size === 0) return;
+    const skipped = [
+      ...Object.entries(progress.skipped ?? {}),
+      ...Array.from(objects.skipped, (name) => [name, revision] as const),
+    ];
+    progress.skipped = Object.fromEntries(skipped.filter(([name]) => mirror.instances.has(name)));
+    objects.skipped.clear();
   }
 
   #watch(after: number): ReturnType<WeaviateDeps["store"]["watch"]> {
@@ -102,7 +116,7 @@ export class Applier {
             await this.#sweep(decodeCollection(event.entry), "unsent");
         }
         for (const changes of summarize(events)) await this.#apply(changes);
-        progress.applied = revision;
+        this.#advance(revision);
         await progress.save();
       }
       progress.applied = batch.revision;

@@ -1,32 +1,55 @@
-/** Weaviate silently leaves a shard out of a search if all of its replicas are down. This check makes such a search fail. */
+/**
+ * Chooses the instances that can answer a read completely. An instance reads its own replica of a shard, or else a random one,
+ * and silently leaves a shard out if all of its replicas are down.
+ */
+import { setTimeout as delay } from "node:timers/promises";
 import { LRUCache } from "lru-cache";
+import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { toClassName } from "./objects.ts";
 import type { ShardReplicas } from "./placement.ts";
 import type { Topology } from "./topology.ts";
 
+export interface Route {
+  readonly clients: readonly WeaviateClient[];
+  /** If true, each of them is current only for some shards, so a read must ask all. Otherwise any one is enough. */
+  readonly isPartial: boolean;
+}
+
+/** After a restart, a small collection is compared with etcd within this time. */
+const catchUpWaitMilliseconds = 5_000;
+
 export class Availability {
   readonly #deps: WeaviateDeps;
-  /** By UID. */
+  /** By class. */
   readonly #shards: LRUCache<string, ShardReplicas[]>;
 
-  constructor(deps: WeaviateDeps, topology: Topology) {
+  constructor(deps: WeaviateDeps, topology: Pick<Topology, "readShards">) {
     this.#deps = deps;
-    this.#shards = new LRUCache({
-      max: 1_000,
-      ttl: 1_000,
-      fetchMethod: (uid) => topology.readShards(toClassName(uid)),
-    });
+    this.#shards = new LRUCache({ max: 1_000, ttl: 1_000, fetchMethod: (name) => topology.readShards(name) });
   }
 
-  /** Like {@link require}, but also fails if an empty shard has replaced a lost one. */
-  async requireComplete(uid: string): Promise<void> {
-    await this.require(uid);
-    if (!this.#deps.mirror.incomplete.has(uid)) return;
-    throw new Error(
-      "the collection has lost a shard. Restore a backup, or write its documents again and POST /admin/cluster/repair. " +
-        "To search the remaining documents, set accept_partial_data in that request",
-    );
+  /** @throws if the result could lack an acknowledged write */
+  async route(uid: string, deadline: number, allowsStale: boolean): Promise<Route> {
+    const { pool, mirror } = this.#deps;
+    const waitUntil = Date.now() + Math.min(catchUpWaitMilliseconds, (deadline - Date.now()) / 2);
+    for (;;) {
+      await this.require(uid);
+      if (mirror.incomplete.has(uid)) {
+        throw new Error(
+          "the collection has lost a shard. Restore a backup, or write its documents again and POST /admin/cluster/repair. " +
+            "To search the remaining documents, set accept_partial_data in that request",
+        );
+      }
+      const route = await this.#plan(uid);
+      if (route !== undefined) return route;
+      if (allowsStale || pool.ready.length === 0) return { clients: pool.ready, isPartial: false };
+      if (Date.now() >= waitUntil) {
+        throw new Error(
+          "the collection's replicas are catching up; retry, or accept stale results with consistency=one",
+        );
+      }
+      await delay(100);
+    }
   }
 
   /** @throws unless every shard of the collection has a replica that is up */
@@ -37,9 +60,42 @@ export class Availability {
     const down = expected.filter(({ name }) => isDown(name)).length;
     const replicas = Math.min(settings().weaviate.replicationFactor, expected.length);
     if (mirror.pendingMoves === 0 && down < replicas) return;
-    const shards = (await this.#shards.fetch(uid)) ?? [];
+    const shards = await this.#readShards(uid);
     const unavailable = shards.filter((shard) => shard.replicas.every(isDown)).length;
     if (unavailable > 0)
       throw new Error(`${unavailable} of the collection's ${shards.length} shards have no replica that is up`);
+  }
+
+  async #plan(uid: string): Promise<Route | undefined> {
+    const { pool, mirror, settings } = this.#deps;
+    const toRoute = (names: readonly string[], isPartial: boolean): Route => ({
+      clients: names.flatMap((name) => pool.clientOf(name) ?? []),
+      isPartial,
+    });
+    const current = pool.listCurrent(uid);
+    const { size } = mirror.instances;
+    const holdsAll = size > 1 && mirror.pendingMoves === 0 && settings().weaviate.replicationFactor >= size;
+    if (current.length === size || holdsAll) return current.length === 0 ? undefined : toRoute(current, false);
+    const shards = (await this.#readShards(uid)).map(({ replicas }) => ({
+      replicas,
+      // No write is acknowledged without a shard's only replica, so only a crash can make it stale.
+      sources:
+        replicas.length === 1
+          ? replicas.filter((name) => current.includes(name) || pool.isIntact(name))
+          : current.filter((name) => replicas.includes(name)),
+    }));
+    if (shards.some(({ sources }) => sources.length === 0)) return undefined;
+    const uncertain = shards.filter(({ replicas, sources }) => sources.length < replicas.length);
+    const candidates = [...new Set([...current, ...shards.flatMap(({ sources }) => sources)])];
+    const complete = candidates.filter((name) => uncertain.every(({ sources }) => sources.includes(name)));
+    if (complete.length > 0) return toRoute(complete, false);
+    const chosen: string[] = [];
+    for (const { sources } of uncertain)
+      if (!sources.some((name) => chosen.includes(name))) chosen.push(sources[0] ?? "");
+    return toRoute(chosen, true);
+  }
+
+  async #readShards(uid: string): Promise<ShardReplicas[]> {
+    return (await this.#shards.fetch(this.#deps.mirror.getClassName(uid))) ?? [];
   }
 }

@@ -5,6 +5,7 @@ import { callUnary } from "../../../grpc/call.ts";
 import { Connection } from "../../../grpc/connection.ts";
 import { GrpcError, status } from "../../../grpc/status.ts";
 import type { Method } from "../../../grpc/wire.ts";
+import type { ClassDefinition } from "./classes.ts";
 import type { Instance } from "./records.ts";
 
 const restTimeoutMilliseconds = 30_000;
@@ -93,11 +94,15 @@ export class WeaviateClient {
    * Reads the instance's own schema, which needs no Raft leader.
    * @throws if it does not respond promptly
    */
-  async hasClass(name: string): Promise<boolean> {
+  async findClass(name: string): Promise<ClassDefinition | undefined> {
     const options = { headers: { ...this.#metadata, consistency: "false" }, signal: AbortSignal.timeout(2_000) };
     const response = await fetch(this.#url(`schema/${name}`), options);
-    await response.body?.cancel();
-    return response.ok;
+    const text = await response.text();
+    return response.ok ? (JSON.parse(text) as ClassDefinition) : undefined;
+  }
+
+  async listClasses(): Promise<ClassDefinition[]> {
+    return (await this.rest<{ classes: ClassDefinition[] | null }>("GET", "schema")).classes ?? [];
   }
 
   /** `starting`: it responds, but has no Raft leader or is loading its shards. */

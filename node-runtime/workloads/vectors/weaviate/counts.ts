@@ -1,10 +1,10 @@
 /** The number and size of the documents in each collection. Weaviate is asked again only after a change. */
 import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
-import type { CollectionStats, IndexTotals } from "../local-index/protocol.ts";
+import type { CollectionStats, GraphShape, IndexTotals } from "../local-index/protocol.ts";
 import type { Collection } from "../types.ts";
+import { needsRebuild } from "./classes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import * as methods from "./generated/methods.ts";
-import { toClassName } from "./objects.ts";
 
 /** What a reference takes in etcd, with a key of average length. */
 const referenceBytes = 250;
@@ -36,24 +36,32 @@ export class Counts {
   }
 
   list(): CollectionStats[] {
-    const { mirror, settings, cluster } = this.#deps;
-    const { index, weaviate } = settings();
-    const share = Math.min(
-      1,
-      weaviate.replicationFactor / Math.min(cluster.members().length, weaviate.shards * weaviate.replicationFactor),
-    );
+    const { mirror, settings } = this.#deps;
     return Array.from(mirror.collectionsByUid.values(), (collection) => {
-      const counts = this.#counts.get(collection.uid) ?? { documents: 0, vectors: 0, storedBytes: 0 };
-      const perVector =
-        index.shape === null ? 0 : estimateVectorMemory(collection.dimension, index.shape.m, index.shape.binary);
+      const record = mirror.classes.get(collection.uid);
       return {
         collection,
-        ...counts,
-        memoryBytes: Math.round(share * perVector * counts.vectors),
+        ...(this.#counts.get(collection.uid) ?? { documents: 0, vectors: 0, storedBytes: 0 }),
+        memoryBytes: this.estimateMemory(collection, this.getShape(collection.uid)),
         backlog: 0,
-        rebuilding: false,
+        rebuilding: record !== undefined && needsRebuild(record, settings()),
       };
     });
+  }
+
+  /** Returns the options that the collection's graph really has. */
+  getShape(uid: string): GraphShape | null {
+    return (this.#deps.mirror.classes.get(uid)?.current ?? this.#deps.settings().index).shape;
+  }
+
+  /** Returns what a graph of the collection takes on the member with the most of its shards. */
+  estimateMemory({ uid, dimension }: Collection, shape: GraphShape | null): number {
+    const { mirror, settings, cluster } = this.#deps;
+    if (shape === null) return 0;
+    const { shards } = mirror.getClass(uid);
+    const held = Math.ceil((shards * settings().weaviate.replicationFactor) / cluster.members().length);
+    const vectors = Math.min(1, held / shards) * (this.#counts.get(uid)?.vectors ?? 0);
+    return Math.round(vectors * estimateVectorMemory(dimension, shape.m, shape.binary));
   }
 
   /** @param exact reads all collections now, instead of the changed ones every few seconds */
@@ -79,8 +87,8 @@ export class Counts {
     const { pool, mirror } = this.#deps;
     try {
       const reply = await pool.use(
-        (client) => client.call(methods.aggregate, { collection: toClassName(uid), aggregations }, 30_000),
-        pool.searchable,
+        (client) => client.call(methods.aggregate, { collection: mirror.getClassName(uid), aggregations }, 30_000),
+        new Set([...pool.listCurrent(uid).flatMap((name) => pool.clientOf(name) ?? []), ...pool.ready]),
       );
       const [bytes, vectors] = aggregations.map(
         ({ property }) => reply.single_result.aggregations.aggregations.find((each) => each.property === property)?.int,

@@ -14,17 +14,24 @@ import { countMemory } from "../../../common/progress.ts";
 import { GrpcError, status } from "../../../grpc/status.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { StoreUnavailableError } from "../../../store/errors.ts";
-import { importDirectory, type Offload, type ReferencedValue } from "../../../store/offloaded-store.ts";
+import { importDirectory, type Offload, offloadedStore, type ReferencedValue } from "../../../store/offloaded-store.ts";
 import type { ShardLayout, WorkloadContext } from "../../workload.ts";
 import type { Shortage } from "../capacity.ts";
-import { countListed } from "../count.ts";
 import type { IndexedCollection, VectorEngine } from "../engine.ts";
-import { parseDocumentKey } from "../layout.ts";
-import type { CountQuery, IndexQuery, IndexStats, IndexTotals, ListQuery } from "../local-index/protocol.ts";
+import { documentsPrefix, parseDocumentKey } from "../layout.ts";
+import type {
+  CountQuery,
+  GraphShape,
+  IndexQuery,
+  IndexStats,
+  IndexTotals,
+  ListQuery,
+} from "../local-index/protocol.ts";
 import { indexUnavailable, searchTimedOut, vectorProblem } from "../problems.ts";
 import type { VectorSettings } from "../settings.ts";
 import type { DocumentView } from "../types.ts";
 import { Availability } from "./availability.ts";
+import { latestFormat } from "./classes.ts";
 import { Counts } from "./counts.ts";
 import { readLatest } from "./entries.ts";
 import { lead, type LeaderDeps } from "./leader.ts";
@@ -76,17 +83,24 @@ export class WeaviateEngine implements VectorEngine {
     const availability = new Availability(deps, topology);
     const counts = new Counts(deps);
     const local = weaviate.settings(config()).managed ? new LocalInstance(deps) : undefined;
-    this.#deps = { ...deps, objects, topology, reconciler: new Reconciler(deps, objects) };
+    this.#deps = { ...deps, objects, topology, counts, reconciler: new Reconciler(deps, objects) };
     this.#startup = startup;
     this.#local = local;
     this.#counts = counts;
-    this.#queries = new Queries(deps, availability);
-    this.#replicas =
-      local && new ReplicaMonitor({ ...this.#deps, local, availability, counts, now: () => performance.now() });
+    this.#queries = new Queries({
+      ...deps,
+      availability,
+      documents: offloadedStore(store, documentsPrefix, this.offload),
+    });
+    this.#replicas = local && new ReplicaMonitor({ ...this.#deps, local, availability, now: () => performance.now() });
   }
 
   get revision(): number {
     return this.#deps.mirror.seen.value;
+  }
+
+  get formatVersion(): number {
+    return this.#local?.formatVersion ?? latestFormat;
   }
 
   get isOpen(): boolean {
@@ -180,26 +194,24 @@ export class WeaviateEngine implements VectorEngine {
     throw vectorProblem("index-unavailable", `the write is stored, but ${describeRejections(new Map(own))}`);
   }
 
-  async search(query: IndexQuery): Promise<JsonParts> {
-    const { mirror, settings } = this.#deps;
-    const collection = mirror.collectionsByUid.get(query.uid);
-    if (collection === undefined)
-      throw vectorProblem("collection-not-found", "the collection was deleted during the request");
-    return this.#queries.search(collection, query, settings().search.ef).catch(rethrow);
+  search(query: IndexQuery): Promise<JsonParts> {
+    return this.#queries.search(query).catch(rethrow);
   }
 
-  async list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
-    this.#requireAllIndexed(query.uid);
+  list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
     return this.#queries.list(query, view).catch(rethrow);
   }
 
-  async listRevisions(query: ListQuery): Promise<Version[]> {
-    this.#requireAllIndexed(query.uid);
+  listRevisions(query: ListQuery): Promise<Version[]> {
     return this.#queries.listVersions(query).catch(rethrow);
   }
 
   count(query: CountQuery): Promise<number> {
-    return countListed((after, limit) => this.listRevisions({ ...query, after, limit }));
+    return this.#queries.count(query).catch(rethrow);
+  }
+
+  getShape(uid: string): GraphShape | null {
+    return this.#counts.getShape(uid);
   }
 
   async countExisting(uid: string, ids: readonly string[]): Promise<number> {
@@ -278,20 +290,17 @@ export class WeaviateEngine implements VectorEngine {
     const targets = pool.expected.filter((each) => each.unrepairedCopies !== undefined).map(({ nodeId }) => nodeId);
     if (targets.length === 0) {
       const behind = pool.expected.filter((each) => !pool.isCurrent(each.name)).map(({ nodeId }) => nodeId);
-      if (behind.length === 0) return { name, status: "healthy" };
-      return { name, status: "degraded", reason: `the replicas on ${behind.join(", ")} are catching up` };
+      if (behind.length > 0)
+        return { name, status: "degraded", reason: `the replicas on ${behind.join(", ")} are catching up` };
+      for (const collection of mirror.collectionsByUid.values()) {
+        const { failure } = mirror.classes.get(collection.uid) ?? {};
+        if (failure !== undefined)
+          return { name, status: "degraded", reason: `collection ${collection.name} cannot be rebuilt: ${failure}` };
+      }
+      return { name, status: "healthy" };
     }
     const reason = `replicas were copied to ${targets.join(", ")}, and searches can miss documents until the leader has repaired them`;
     return { name, status: "degraded", reason };
-  }
-
-  #requireAllIndexed(uid: string): void {
-    const rejections = this.#deps.mirror.rejected.get(uid);
-    if (rejections === undefined) return;
-    throw vectorProblem(
-      "index-unavailable",
-      `the result could be incomplete, because ${describeRejections(rejections)}`,
-    );
   }
 
   #explainLag(): string {

@@ -18,8 +18,8 @@ export interface Launch {
 /** More than a cluster has instances. */
 const unreachableVoterCount = 32;
 
-/** The most results of one query. A deletion by filter reads pages of this size. */
-const maxResults = 10_100;
+/** The most results of one query. */
+export const maxResults = 100_000;
 
 export function describeLaunch(
   launch: Launch,
@@ -74,10 +74,8 @@ export function describeLaunch(
     DISK_USE_READONLY_PERCENTAGE: 0,
     // An instance is then ready only if it can serve and repair all of its replicas.
     DISABLE_LAZY_LOAD_SHARDS: true,
-    PERSISTENCE_HNSW_DISABLE_SNAPSHOTS: false,
     QUERY_MAXIMUM_RESULTS: maxResults,
     REPLICA_MOVEMENT_ENABLED: true,
-    REPLICA_MOVEMENT_MINIMUM_ASYNC_WAIT: "5s",
     ASYNC_REPLICATION_FREQUENCY: "10s",
     ASYNC_REPLICATION_PROPAGATION_DELAY: "2s",
     // The default of 16 takes 2 MiB per shard.

@@ -67,6 +67,18 @@ export function containsAny(property: string, values: readonly string[]): Filter
   return { operator: "CONTAINS_ANY", target: { property }, value_text_array: { values } };
 }
 
+export function encodeId(id: string): string {
+  return Buffer.from(id).toString("hex");
+}
+
+export function selectIds(ids: readonly string[]): Filters {
+  return containsAny("key", ids.map(encodeId));
+}
+
+export function allOf(filters: readonly Filters[]): Filters | undefined {
+  return filters.length > 1 ? { operator: "AND", filters } : filters[0];
+}
+
 function hasAnyTerm(terms: readonly string[]): Filters {
   return terms.length === 0 ? { operator: "NOT", filters: [hasAnyTerm([anyTerm])] } : containsAny("terms", terms);
 }
@@ -94,4 +106,13 @@ export function toFilters(filter: Filter): Filters {
     case "range":
       return hasAnyTerm(listRangeTerms(filter.field, filter.bounds));
   }
+}
+
+export function matchesFilter(filter: Filter, metadata: Readonly<Record<string, unknown>>): boolean {
+  const terms = new Set(listTerms(metadata));
+  const test = ({ operator, filters = [], value_text_array: wanted }: Filters): boolean => {
+    if (operator === "CONTAINS_ANY") return wanted?.values?.some((term) => terms.has(term)) === true;
+    return operator === "OR" ? filters.some(test) : filters.every(test) !== (operator === "NOT");
+  };
+  return test(toFilters(filter));
 }

@@ -1,7 +1,7 @@
 /**
  * A crash can cut the log of an HNSW graph where a vector has no links on level 0, although searches enter that level through it.
  * Later inserts then form a separate graph around it, and writing documents again does not join the two. So such a vector gets
- * links before Weaviate loads the log. The format is that of `hnsw/commitlog/logger.go` in Weaviate 1.33.
+ * links before Weaviate loads the log. The format is that of `hnsw/compact/wal_writer.go`.
  */
 import { globSync } from "node:fs";
 import { open } from "node:fs/promises";
@@ -49,8 +49,12 @@ interface LogRecord extends Record<"id" | "level" | "count", number> {
 /** More than the inserts that run concurrently. */
 const recentLists = 1_000;
 
+/** The minor versions of Weaviate that are known to have this format. */
+const knownVersions = new Set<number | undefined>([33, 39]);
+
 /** @param directory of an instance that is not running */
-export async function linkDeadEnds(directory: string): Promise<void> {
+export async function linkDeadEnds(directory: string, minorVersion: number | undefined): Promise<void> {
+  if (!knownVersions.has(minorVersion)) return;
   const names = globSync("*/*/main.hnsw.commitlog.d/*", { cwd: directory });
   // Weaviate appends to the log with the latest timestamp. Finished logs get a suffix.
   const logs = names.filter((name) => /^\d+$/.test(basename(name))).sort();

@@ -22,10 +22,13 @@ export function markCleanShutdown(directory: string): Promise<void> {
 }
 
 /** Must precede each start of a registered instance. */
-export async function recordCrashIfUnclean(mirror: Mirror, name: string, directory: string): Promise<void> {
+export async function recordCrashIfUnclean(
+  mirror: Mirror,
+  { name, directory, minorVersion }: { name: string; directory: string; minorVersion: number | undefined },
+): Promise<void> {
   const marker = join(directory, markerName);
   if (existsSync(join(directory, "raft")) && !existsSync(marker)) {
-    await linkDeadEnds(directory);
+    await linkDeadEnds(directory, minorVersion);
     await mirror.updateInstance(name, ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1 }), [
       suspectWrites,
     ]);

@@ -3,11 +3,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Applier } from "./applier.ts";
 import { repairIndexes } from "./index-repair.ts";
 import { Offloader } from "./offloader.ts";
-import type { DocumentDeps } from "./reconcile.ts";
+import { type RebuildDeps, Rebuilder } from "./rebuild.ts";
 import { repeat } from "./repeat.ts";
 import type { Topology } from "./topology.ts";
 
-export interface LeaderDeps extends DocumentDeps {
+export interface LeaderDeps extends RebuildDeps {
   readonly topology: Topology;
 }
 
@@ -24,10 +24,12 @@ export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
   };
   topology.reset();
   const offloader = new Offloader(deps, objects, (uid, level) => topology.listHolders(uid, level));
+  const rebuilder = new Rebuilder(deps);
   const tasks = [
     ...(await Applier.start({ ...deps, offloader, signal })),
     watchLeadership(),
     repeat("place Weaviate's replicas", () => topology.reconcile(), { log, signal }),
+    repeat("rebuild collections", () => rebuilder.run(signal), { log, signal }),
     // Each attempt reads all documents.
     repeat("repair Weaviate's indexes", () => repairIndexes(deps, topology.isTransferring, signal), {
       log,

@@ -10,11 +10,13 @@ import { Loop } from "../../../common/loop.ts";
 import { readResidentBytes } from "../../../metrics/memory.ts";
 import { EngineSupervisor, locateEngine } from "../../../process/engine-supervisor.ts";
 import { checkDisk } from "../capacity.ts";
+import { latestFormat } from "./classes.ts";
 import { WeaviateClient } from "./client.ts";
 import { markCleanShutdown, recordCrashIfUnclean } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
-import { type Instance, putInstance, secretKey } from "./records.ts";
+import { formatKey, type Instance, putInstance, secretKey } from "./records.ts";
+import { previousMinor, readMinorVersion, requireSupported } from "./version.ts";
 
 /** A drained member is normally removed from the cluster within this time. Otherwise it takes replicas again. */
 const rejoinMilliseconds = 5 * 60_000;
@@ -25,6 +27,8 @@ const isolationMilliseconds = (): number => 20_000 + 10_000 * Math.random();
 export class LocalInstance {
   /** The number of times that Weaviate has been started. */
   launches = 0;
+  /** The latest format version that this member's Weaviate may write. */
+  formatVersion = 0;
   readonly #deps: WeaviateDeps;
   readonly #home: string;
   #running: { name: string; supervisor: EngineSupervisor } | undefined;
@@ -53,9 +57,9 @@ export class LocalInstance {
     return reason === undefined ? "Weaviate is starting" : `Weaviate is not running: ${reason}`;
   }
 
-  /** @throws if the executable is missing */
+  /** @throws if the executable is missing or has an unsupported version */
   async start(): Promise<void> {
-    await locateEngine(weaviate, this.#deps.config().vectors.weaviate.binary, process.env);
+    await this.#checkVersion();
     this.#loop ??= new Loop({
       round: async (signal) => {
         const pause = await this.#reconcile(signal);
@@ -132,7 +136,11 @@ export class LocalInstance {
           await store
             .txn({
               compare: [{ key: secretKey, target: "createRevision", operator: "=", value: 0 }],
-              then: [{ operation: "put", key: secretKey, value: secret }, putInstance(instance)],
+              then: [
+                { operation: "put", key: secretKey, value: secret },
+                { operation: "put", key: formatKey, value: String(this.formatVersion) },
+                putInstance(instance),
+              ],
             })
             .catch(() => undefined);
         }
@@ -160,7 +168,7 @@ export class LocalInstance {
     const { host, port } = this.#address();
     await mirror.updateInstance(name, (old) => (old.host === host && old.port === port ? undefined : { host, port }));
     // A full etcd must not keep Weaviate from starting.
-    await mirror.updateInstance(name, () => ({ catchUp: 0 })).catch(() => undefined);
+    await mirror.updateInstance(name, () => ({ catchUp: 0, staleCollections: undefined })).catch(() => undefined);
     this.#running = { name, supervisor: await this.#supervise(name, mirror.secret ?? "") };
     const unused = (await readdir(this.#home)).filter(
       (entry) => entry !== name && existsSync(join(this.#home, entry, "raft")),
@@ -171,6 +179,16 @@ export class LocalInstance {
         "Weaviate no longer uses these directories; delete them once the cluster is healthy",
       );
     }
+  }
+
+  async #checkVersion(): Promise<number | undefined> {
+    const { config, mirror, log } = this.#deps;
+    const executable = await locateEngine(weaviate, config().vectors.weaviate.binary, process.env);
+    const minor = await readMinorVersion(executable);
+    requireSupported(minor, mirror.format >= latestFormat);
+    if (minor === previousMinor) log.warn({ executable }, `this Weaviate is out of support. ${weaviate.installHint}`);
+    this.formatVersion = minor === previousMinor ? latestFormat - 1 : latestFormat;
+    return minor;
   }
 
   #address(): Pick<Instance, "host" | "port"> {
@@ -189,6 +207,7 @@ export class LocalInstance {
     const { mirror, config, settings, log } = this.#deps;
     const directory = join(this.#home, name);
     const command = async (): Promise<ReturnType<typeof describeLaunch> & { host: string }> => {
+      const minorVersion = await this.#checkVersion();
       this.launches += 1;
       const { address } = await lookup(this.#address().host, { family: 4 });
       const lost = this.#listLostMajority(name);
@@ -196,7 +215,7 @@ export class LocalInstance {
       for (const other of lost) await mirror.updateInstance(other.name, () => ({ state: "retired" }));
       if (lost.length > 0) log.warn("all other Weaviate instances are gone, so this one continues alone");
       const isRegistered = mirror.secret === secret;
-      if (isRegistered) await recordCrashIfUnclean(mirror, name, directory);
+      if (isRegistered) await recordCrashIfUnclean(mirror, { name, directory, minorVersion });
       const launch: Launch = {
         name,
         address,

@@ -15,6 +15,8 @@ import {
   parseDocumentKey,
 } from "../layout.ts";
 import type { Collection } from "../types.ts";
+import { ChangeLog } from "./change-log.ts";
+import { type ClassRecord, type ClassSettings, toClassName } from "./classes.ts";
 import * as records from "./records.ts";
 
 export class Mirror {
@@ -28,6 +30,11 @@ export class Mirror {
   /** Weaviate's errors for the documents that it rejects, by UID and ID. No inner map is empty. */
   readonly rejected = new Map<string, Map<string, string>>();
   aliases: ReadonlyMap<string, string> = new Map();
+  /** By UID. */
+  readonly classes = new Map<string, ClassRecord>();
+  readonly changeLog = new ChangeLog();
+  format = 2;
+  skipped: NonNullable<records.Progress["skipped"]> = {};
   secret: string | undefined;
   pendingMoves = 0;
   /** The revision at which `pendingMoves` was last set. */
@@ -79,6 +86,14 @@ export class Mirror {
     return this.rejected.get(uid)?.has(id) === true;
   }
 
+  getClass(uid: string): ClassSettings {
+    return this.classes.get(uid)?.current ?? { generation: 0, shape: null, shards: 1 };
+  }
+
+  getClassName(uid: string): string {
+    return toClassName(uid, this.getClass(uid).generation);
+  }
+
   start(): void {
     this.#loop ??= new Loop({
       round: (signal) => this.#follow(signal),
@@ -102,21 +117,44 @@ export class Mirror {
   }
 
   /** Changes a record unless it is gone. `change` returns undefined to leave it. */
-  async updateInstance(
+  updateInstance(
     name: string,
     change: (current: records.Instance) => Partial<records.Instance> | undefined,
     alongside: readonly Operation[] = [],
   ): Promise<void> {
-    const key = records.instancesPrefix + name;
+    return this.#update(records.instancesPrefix + name, change, alongside);
+  }
+
+  /** Like {@link updateInstance}. A field that `change` omits is kept. */
+  updateClass(uid: string, change: (current: ClassRecord) => Partial<ClassRecord> | undefined): Promise<void> {
+    return this.#update(records.classesPrefix + uid, change, []);
+  }
+
+  /** Records the first class of a collection, unless another node has. */
+  async registerClass(uid: string, current: ClassSettings): Promise<void> {
+    const key = records.classesPrefix + uid;
+    const record: ClassRecord = { current, lastGeneration: current.generation };
+    const { revision } = await this.#store.txn({
+      compare: [{ key, target: "createRevision", operator: "=", value: 0 }],
+      then: [{ operation: "put", key, value: JSON.stringify(record) }],
+    });
+    await this.seen.reach(revision, AbortSignal.timeout(10_000));
+  }
+
+  async #update<Value>(
+    key: string,
+    change: (current: Value) => Partial<Value> | undefined,
+    alongside: readonly Operation[],
+  ): Promise<void> {
     for (;;) {
       const entry = await this.#store.get(key);
       if (entry === null) return;
-      const current = JSON.parse(entry.value) as records.Instance;
+      const current = JSON.parse(entry.value) as Value;
       const changes = change(current);
       if (changes === undefined) return;
       const { succeeded, revision } = await this.#store.txn({
         compare: [{ key, target: "modRevision", operator: "=", value: entry.modRevision }],
-        then: [records.putInstance({ ...current, ...changes }), ...alongside],
+        then: [{ operation: "put", key, value: JSON.stringify({ ...current, ...changes }) }, ...alongside],
       });
       if (succeeded) return this.seen.reach(revision, AbortSignal.timeout(10_000));
     }
@@ -128,8 +166,16 @@ export class Mirror {
       then: prefixes.map((prefix) => ({ operation: "range", prefix })),
     });
     const entries = results.flatMap((result) => (result.operation === "range" ? result.entries : []));
-    for (const map of [this.collections, this.collectionsByUid, this.instances, this.incomplete, this.rejected])
+    for (const map of [
+      this.collections,
+      this.collectionsByUid,
+      this.instances,
+      this.classes,
+      this.incomplete,
+      this.rejected,
+    ])
       map.clear();
+    this.changeLog.markGap();
     this.importer = undefined;
     this.aliases = new Map();
     for (const { key, value, modRevision } of entries)
@@ -158,6 +204,7 @@ export class Mirror {
     this.changed.set(uid, revision);
     this.onDocument?.(uid, id, revision);
     if (event.type === "put" && event.entry.version === 1) this.created += 1;
+    else this.changeLog.add({ revision, uid, id, isReplacement: event.type === "put" });
     const last = this.#unapplied.at(-1);
     if (last?.revision === revision) last.bytes += value?.length ?? 0;
     else this.#unapplied.push({ revision, bytes: value?.length ?? 0, at: performance.now() });
@@ -186,6 +233,10 @@ export class Mirror {
       const name = key.slice(records.instancesPrefix.length);
       if (value === undefined) this.instances.delete(name);
       else this.instances.set(name, JSON.parse(value) as records.Instance);
+    } else if (key.startsWith(records.classesPrefix)) {
+      const uid = key.slice(records.classesPrefix.length);
+      if (value === undefined) this.classes.delete(uid);
+      else this.classes.set(uid, JSON.parse(value) as ClassRecord);
     } else if (key.startsWith(records.incompletePrefix)) {
       const uid = key.slice(records.incompletePrefix.length);
       if (value === undefined) this.incomplete.delete(uid);
@@ -193,12 +244,15 @@ export class Mirror {
     } else if (key.startsWith(records.rejectedPrefix)) {
       this.#setRejection(key, value);
     } else if (key === records.progressKey && value !== undefined) {
-      const { applied, backlogBytes, failure } = JSON.parse(value) as records.Progress;
+      const { applied, backlogBytes, skipped = {}, failure } = JSON.parse(value) as records.Progress;
       this.writeFailure = failure;
       this.#backlogBytes = backlogBytes;
       this.#unapplied = this.#unapplied.filter((change) => change.revision > applied);
+      this.skipped = skipped;
+      this.changeLog.markApplied(applied);
       this.applied.advance(applied);
     } else if (key === records.secretKey) this.secret = value;
+    else if (key === records.formatKey) this.format = Number(value ?? 2);
     else if (key === records.pendingMovesKey) [this.pendingMoves, this.movesRevision] = [Number(value ?? 0), revision];
     else if (key === records.suspectWritesKey) this.suspectBefore = revision;
     else if (key === aliasesKey) this.aliases = decodeAliases(value);

@@ -1,26 +1,41 @@
 /** Writes, deletes and reads the objects of documents. Every operation is idempotent. */
 import { digestValue } from "../../../store/offloaded-store.ts";
-import { decodeDocument, toBytes } from "../layout.ts";
+import { decodeDocument } from "../layout.ts";
 import type { Collection } from "../types.ts";
+import * as classes from "./classes.ts";
 import { RestError, type WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { containsAny } from "./filters.ts";
+import { bucketCapacity, displace, displacedBucket, getRadius, toBucket } from "./duplicates.ts";
+import { containsAny, selectIds } from "./filters.ts";
 import type { BatchObject, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import {
-  defineClass,
-  encodeId,
   measureObject,
+  type Position,
+  readProperty,
   readValue,
   readVersion,
-  toClassName,
   toObject,
   toUuid,
   type Version,
+  type VersionedValue,
 } from "./objects.ts";
 
-export interface VersionedValue extends Version {
+export type { VersionedValue };
+
+/** A second class that receives the writes of a collection. */
+export interface ClassCopy {
+  readonly uid: string;
+  readonly objects: ObjectStore;
+  hasFailed: boolean;
+  /** Whether a failure fails the write, because the copy is about to replace the class. */
+  isRequired: boolean;
+}
+
+export interface StoredObject {
   readonly value: string;
+  /** The vector in the graph, which may be displaced. Empty if there is none. */
+  readonly vector: Buffer;
 }
 
 export interface ExpectedValue extends Version {
@@ -38,29 +53,15 @@ export function* toChunks<Item>(items: readonly Item[], size = objectsPerCall): 
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }
 
-/** A batch ends with the object that reaches {@link bytesPerWrite}. */
-function* toBatches(uid: string, documents: readonly VersionedValue[]): Generator<BatchObject[]> {
-  let batch: BatchObject[] = [];
-  let bytes = 0;
-  for (const document of documents) {
-    const object = toObject(uid, document, document.value);
-    bytes += measureObject(object);
-    if (batch.push(object) < objectsPerCall && bytes < bytesPerWrite) continue;
-    yield batch;
-    [batch, bytes] = [[], 0];
-  }
-  if (batch.length > 0) yield batch;
-}
-
 /** Reads one replica of each shard. By default, the results have only what `readVersion` needs. */
 export async function searchObjects(
   client: WeaviateClient,
-  uid: string,
+  className: string,
   query: SearchRequest,
   timeout = timeoutMilliseconds,
 ): Promise<SearchResult[]> {
   const request: SearchRequest = {
-    collection: toClassName(uid),
+    collection: className,
     consistency_level: "ONE",
     uses_127_api: true,
     // Without this list, Weaviate would return all properties.
@@ -76,47 +77,79 @@ export function selectObjects(uuids: readonly string[]): SearchRequest {
 }
 
 export class ObjectStore {
+  copy: ClassCopy | undefined;
+  /** The names of the instances that were down during a write. The reader removes them. */
+  readonly skipped = new Set<string>();
   readonly #deps: WeaviateDeps;
-  /** The UIDs of the classes that are known to exist. */
-  readonly #classes = new Set<string>();
+  readonly #class: classes.ClassSettings | undefined;
+  /** The names of the classes that are known to exist. */
+  readonly #existing = new Set<string>();
 
-  constructor(deps: WeaviateDeps) {
+  /** @param fixedClass default: the current class of each collection */
+  constructor(deps: WeaviateDeps, fixedClass?: classes.ClassSettings) {
     this.#deps = deps;
+    this.#class = fixedClass;
   }
 
   /** A class starts with the replicas that the running instances can hold. The others are added later. */
   async ensureClass(collection: Collection): Promise<void> {
-    if (this.#classes.has(collection.uid)) return;
-    const { pool, settings } = this.#deps;
+    const { uid } = collection;
+    if (this.#existing.has(this.#getName(uid))) return;
+    const { pool, mirror, settings } = this.#deps;
+    const { index, search, weaviate } = settings();
     const candidates = pool.expected.filter(({ name, state }) => state === "active" && pool.readiness(name) !== "down");
-    const factor = Math.max(1, Math.min(settings().weaviate.replicationFactor, candidates.length));
-    await pool.use(async (client) => {
-      if (await client.hasClass(toClassName(collection.uid))) return;
-      await client.rest("POST", "schema", defineClass(collection, settings(), factor)).catch((error: unknown) => {
-        if (!(error instanceof RestError && error.message.includes("already exists"))) throw error;
-      });
+    const factor = Math.max(1, Math.min(weaviate.replicationFactor, candidates.length));
+    const name = await pool.use(async (client) => {
+      if (!mirror.classes.has(uid) && (await client.findClass(this.#getName(uid))) === undefined) {
+        // This instance's schema may be behind, and the list comes from Weaviate's leader.
+        if (!(await client.listClasses()).some((each) => each.class === classes.toClassName(uid, 0))) {
+          const generation = mirror.format < classes.latestFormat ? 0 : 1;
+          await mirror.registerClass(uid, { generation, shape: index.shape, shards: weaviate.shards });
+        }
+      }
+      const [target, name] = [this.#getClass(uid), this.#getName(uid)];
+      let definition = await client.findClass(name);
+      if (definition === undefined) {
+        const created = classes.defineClass(collection, target, { factor, ef: search.ef });
+        await client.rest("POST", "schema", created).catch((error: unknown) => {
+          if (!(error instanceof RestError && error.message.includes("already exists"))) throw error;
+        });
+      }
+      if (!classes.spreadsDuplicates(target) || definition?.vectorConfig !== undefined) return name;
+      definition = await client.rest<classes.ClassDefinition>("GET", `schema/${name}`);
+      if (definition.vectorConfig === undefined)
+        await client.rest("PUT", `schema/${name}`, classes.addExactIndex(definition, collection));
+      return name;
     });
-    this.#classes.add(collection.uid);
+    this.#existing.add(name);
   }
 
-  async put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
-    for (const objects of toBatches(collection.uid, documents)) await this.#putObjects(collection, objects);
+  put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
+    return this.#withCopy(collection, (store) => store.#put(collection, documents));
   }
 
   /** Writes and deletes empty objects, which no search returns. Their UUIDs spread them over the shards. */
   async probeWrites(collection: Collection): Promise<void> {
     // No document has the empty ID, so a repair deletes any that remain.
     const versions = Array.from({ length: objectsPerCall }, (_, at) => ({ id: "", revision: at + 1 }));
-    const objects = versions.map((version) => ({ collection: toClassName(collection.uid), uuid: toUuid(version) }));
-    await this.#putObjects(collection, objects);
-    await this.delete(collection, versions);
+    await this.ensureClass(collection);
+    const name = this.#getName(collection.uid);
+    await this.#putObjects(
+      name,
+      versions.map((version) => ({ collection: name, uuid: toUuid(version) })),
+    );
+    await this.#delete(collection, versions);
   }
 
-  async delete(collection: Collection, versions: readonly Version[]): Promise<void> {
+  delete(collection: Collection, versions: readonly Version[]): Promise<void> {
+    return this.#withCopy(collection, (store) => store.#delete(collection, versions));
+  }
+
+  async #delete(collection: Collection, versions: readonly Version[]): Promise<void> {
     for (const chunk of toChunks(versions, 500)) {
       await this.ensureClass(collection);
-      const request = { collection: toClassName(collection.uid), filters: containsAny("_id", chunk.map(toUuid)) };
-      await this.#write(collection.uid, async (client, level, signal) => {
+      const request = { collection: this.#getName(collection.uid), filters: containsAny("_id", chunk.map(toUuid)) };
+      await this.#write(request.collection, async (client, level, signal) => {
         const { failed } = await client.call(
           methods.batchDelete,
           { ...request, consistency_level: level },
@@ -128,27 +161,32 @@ export class ObjectStore {
     }
   }
 
-  /** Returns the values that the replicas behind one instance have, and undefined for missing or corrupted ones. */
+  /** Returns the objects that the replicas behind one instance have, and undefined for missing or corrupted ones. */
   async readFrom(
     client: WeaviateClient,
     uid: string,
     wanted: readonly ExpectedValue[],
-  ): Promise<(string | undefined)[]> {
-    const values: (string | undefined)[] = [];
+  ): Promise<(StoredObject | undefined)[]> {
+    const objects: (StoredObject | undefined)[] = [];
     for (const chunk of toChunks(wanted)) {
       const uuids = chunk.map(toUuid);
-      const results = await searchObjects(client, uid, {
+      const results = await searchObjects(client, this.#getName(uid), {
         ...selectObjects(uuids),
         properties: { non_ref_properties: ["head"] },
         metadata: { uuid: true, vector: true },
       });
-      const found = new Map(results.map((result) => [result.metadata.id, readValue(result)]));
+      const found = new Map(
+        results.map((result) => [
+          result.metadata.id,
+          { value: readValue(result), vector: result.metadata.vector_bytes },
+        ]),
+      );
       for (const [at, { digest }] of chunk.entries()) {
-        const value = found.get(uuids[at] ?? "");
-        values.push(value !== undefined && digestValue(value) === digest ? value : undefined);
+        const object = found.get(uuids[at] ?? "");
+        objects.push(object !== undefined && digestValue(object.value) === digest ? object : undefined);
       }
     }
-    return values;
+    return objects;
   }
 
   /** Like {@link readFrom}, and also checks that each vector is in the index. */
@@ -156,19 +194,17 @@ export class ObjectStore {
     client: WeaviateClient,
     uid: string,
     wanted: readonly ExpectedValue[],
-  ): Promise<({ value: string; isIndexed: boolean } | undefined)[]> {
-    const values = await this.readFrom(client, uid, wanted);
-    const vectors = values.map((value) => (value === undefined ? null : decodeDocument(value).vector));
-    const unindexed = new Set(wanted.filter((_, at) => vectors[at] !== null).map(toUuid));
+  ): Promise<((StoredObject & { isIndexed: boolean }) | undefined)[]> {
+    const objects = await this.readFrom(client, uid, wanted);
+    const vectors = objects.map((object) => (object?.vector.length === 0 ? undefined : object?.vector));
+    const unindexed = new Set(wanted.filter((_, at) => vectors[at] !== undefined).map(toUuid));
     // A search with a narrow filter compares every match that the index has, so any query vector finds them all.
-    const near = { vector_bytes: toBytes(vectors.find(Boolean) ?? new Float32Array()) };
+    const near = { vector_bytes: vectors.find(Boolean) ?? Buffer.alloc(0) };
     for (const uuids of toChunks([...unindexed])) {
-      const results = await searchObjects(client, uid, { ...selectObjects(uuids), near_vector: near });
+      const results = await searchObjects(client, this.#getName(uid), { ...selectObjects(uuids), near_vector: near });
       for (const { metadata } of results) unindexed.delete(metadata.id);
     }
-    return wanted.map((each, at) =>
-      values[at] === undefined ? undefined : { value: values[at], isIndexed: !unindexed.has(toUuid(each)) },
-    );
+    return wanted.map((each, at) => objects[at] && { ...objects[at], isIndexed: !unindexed.has(toUuid(each)) });
   }
 
   /**
@@ -182,8 +218,8 @@ export class ObjectStore {
       const missing = wanted.filter((each) => values.get(each) === undefined);
       if (missing.length === 0) break;
       try {
-        for (const [at, value] of (await this.readFrom(client, uid, missing)).entries()) {
-          values.set(missing[at] as ExpectedValue, value);
+        for (const [at, object] of (await this.readFrom(client, uid, missing)).entries()) {
+          values.set(missing[at] as ExpectedValue, object?.value);
         }
       } catch (error) {
         failure = error as Error;
@@ -195,8 +231,8 @@ export class ObjectStore {
 
   /** Returns all revisions of these documents that the replicas behind one instance have. */
   async listVersions(client: WeaviateClient, uid: string, ids: readonly string[]): Promise<Version[]> {
-    const query = { filters: containsAny("key", ids.map(encodeId)), limit: 100 + 4 * ids.length };
-    return (await searchObjects(client, uid, query)).map(readVersion);
+    const query = { filters: selectIds(ids), limit: 100 + 4 * ids.length };
+    return (await searchObjects(client, this.#getName(uid), query)).map(readVersion);
   }
 
   /**
@@ -206,7 +242,10 @@ export class ObjectStore {
   async *scan(uid: string, through?: WeaviateClient): AsyncGenerator<Version[], void> {
     for (let after = "00000000-0000-0000-0000-000000000000"; ;) {
       const page = { limit: objectsPerCall, after };
-      const results = await this.#deps.pool.use((client) => searchObjects(client, uid, page), through && [through]);
+      const results = await this.#deps.pool.use(
+        (client) => searchObjects(client, this.#getName(uid), page),
+        through && [through],
+      );
       const last = results.at(-1);
       if (last === undefined) return;
       yield results.map(readVersion);
@@ -214,9 +253,78 @@ export class ObjectStore {
     }
   }
 
-  async #putObjects(collection: Collection, objects: BatchObject[]): Promise<void> {
-    await this.ensureClass(collection);
-    await this.#write(collection.uid, async (client, level, signal) => {
+  #getClass(uid: string): classes.ClassSettings {
+    return this.#class ?? this.#deps.mirror.getClass(uid);
+  }
+
+  #getName(uid: string): string {
+    return classes.toClassName(uid, this.#getClass(uid).generation);
+  }
+
+  async #withCopy({ uid }: Collection, write: (store: ObjectStore) => Promise<void>): Promise<void> {
+    const { copy } = this;
+    if (copy?.uid !== uid || copy.hasFailed || copy.objects.#getName(uid) === this.#getName(uid)) return write(this);
+    const [own, copied] = await Promise.allSettled([write(this), write(copy.objects)]);
+    // The caller then repeats the write, or records that it was rejected.
+    if (own.status === "rejected") throw own.reason;
+    copy.hasFailed ||= copied.status === "rejected";
+    if (copied.status === "rejected" && copy.isRequired) throw copied.reason;
+  }
+
+  /** A batch ends with the object that reaches {@link bytesPerWrite}. */
+  async #put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
+    const { uid } = collection;
+    for (const chunk of toChunks(documents)) {
+      await this.ensureClass(collection);
+      const [target, name] = [this.#getClass(uid), this.#getName(uid)];
+      const decoded = chunk.map((version) => ({ version, document: decodeDocument(version.value) }));
+      const positions = await this.#placeVectors(collection, target, decoded);
+      let batch: BatchObject[] = [];
+      let bytes = 0;
+      for (const [at, { version, document }] of decoded.entries()) {
+        const object = toObject({ uid, generation: target.generation }, version, document, positions[at]);
+        bytes += measureObject(object);
+        batch.push(object);
+        if (bytes < bytesPerWrite && at < decoded.length - 1) continue;
+        await this.#putObjects(name, batch);
+        [batch, bytes] = [[], 0];
+      }
+    }
+  }
+
+  /** Displaces the vectors whose buckets are full. */
+  async #placeVectors(
+    { uid, distance }: Collection,
+    target: classes.ClassSettings,
+    documents: readonly { version: Version; document: { vector: Float32Array | null } }[],
+  ): Promise<(Position | undefined)[]> {
+    if (target.shape === null || !classes.spreadsDuplicates(target)) return [];
+    const radius = getRadius(distance, target.shape);
+    const buckets = documents.map(({ document: { vector } }) => vector && toBucket(vector, distance, radius));
+    const distinct = [...new Set(buckets.filter((bucket) => bucket !== null))];
+    if (distinct.length === 0) return [];
+    const request = {
+      filters: containsAny("bucket", distinct),
+      limit: 4 * bucketCapacity * distinct.length,
+      properties: { non_ref_properties: ["bucket", "key"] },
+    };
+    const name = classes.toClassName(uid, target.generation);
+    const stored = await this.#deps.pool.use((client) => searchObjects(client, name, request));
+    // By ID, so that a document keeps its place if it is written again.
+    const occupants = new Map(distinct.map((bucket) => [bucket, new Set<string>()]));
+    for (const result of stored) occupants.get(readProperty(result, "bucket"))?.add(readVersion(result).id);
+    return documents.map(({ version, document: { vector } }, at) => {
+      const bucket = buckets[at] ?? "";
+      const ids = occupants.get(bucket);
+      if (vector === null || ids === undefined) return undefined;
+      if (ids.size < bucketCapacity) ids.add(version.id);
+      if (ids.has(version.id)) return { bucket };
+      return { bucket: displacedBucket, displaced: displace(vector, radius, toUuid(version)) };
+    });
+  }
+
+  async #putObjects(className: string, objects: BatchObject[]): Promise<void> {
+    await this.#write(className, async (client, level, signal) => {
       const request = { objects, consistency_level: level };
       const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;
       if (failure !== undefined) throw new Error(`Weaviate rejected a document: ${failure.error}`);
@@ -225,17 +333,19 @@ export class ObjectStore {
 
   /** A search reads one replica, so a write waits for all replicas unless one of them is down. */
   async #write(
-    uid: string,
+    className: string,
     work: (client: WeaviateClient, level: "ALL" | "QUORUM", signal: AbortSignal) => Promise<void>,
   ): Promise<void> {
     const { pool } = this.#deps;
     try {
       await pool.use(async (client) => {
         await client.leaderChecked;
-        await work(client, pool.isComplete ? "ALL" : "QUORUM", pool.outage);
+        const down = pool.expected.filter(({ name }) => !pool.serves(name));
+        for (const { name } of down) this.skipped.add(name);
+        await work(client, down.length === 0 ? "ALL" : "QUORUM", pool.outage);
       });
     } catch (error) {
-      this.#classes.delete(uid);
+      this.#existing.delete(className);
       throw error;
     }
   }

@@ -36,6 +36,7 @@ export interface Plan {
 
 /** One instance's part of a collection. */
 export interface Share {
+  readonly className: string;
   /** The shards of which it has a replica that serves reads. */
   readonly held: readonly string[];
   /** The part of the shards that have too few replicas, and none on this instance. */
@@ -52,7 +53,7 @@ export function describeShare(
   name: string,
   shards: readonly ShardReplicas[],
   wanted: number,
-): Omit<Share, "isReceiving"> {
+): Omit<Share, "className" | "isReceiving"> {
   const awaited = shards.filter(
     ({ replicas }) => replicas.length > 0 && replicas.length < wanted && !replicas.includes(name),
   );

@@ -3,7 +3,7 @@ import { Loop } from "../../../common/loop.ts";
 import { GrpcError, status } from "../../../grpc/status.ts";
 import { type PeerChange, WeaviateClient } from "./client.ts";
 import type { Mirror } from "./mirror.ts";
-import type { Instance } from "./records.ts";
+import type { Freshness, Instance } from "./records.ts";
 
 type Readiness = Awaited<ReturnType<WeaviateClient["probe"]>>;
 
@@ -15,6 +15,8 @@ const finalCodes = new Set<number>([status.CANCELLED, status.DEADLINE_EXCEEDED, 
 export class InstancePool {
   /** The clients of the ready instances, this node's first. */
   ready: readonly WeaviateClient[] = [];
+  /** This member's own state. Its record in etcd follows later, and not at all while etcd is full. */
+  own: (Freshness & { readonly name: string }) | undefined;
   readonly #mirror: Mirror;
   readonly #nodeId: string;
   /** By name. */
@@ -42,21 +44,32 @@ export class InstancePool {
     return this.expected.every(({ name }) => this.serves(name));
   }
 
-  /** The ready clients whose results are the most complete. A stale replica is used only if there is no other. */
-  get searchable(): readonly WeaviateClient[] {
-    const current = this.expected.filter(({ name }) => this.isCurrent(name));
-    const intact = current.filter((each) => (each.unrepairedCrashes ?? each.unrepairedCopies) === undefined);
-    const best = (intact.length > 0 ? intact : current).map(({ name }) => this.clientOf(name));
-    return best.length > 0 ? this.ready.filter((client) => best.includes(client)) : this.ready;
+  /** Returns the instances that have caught up on a collection. Those with intact graphs come first, and then this node's. */
+  listCurrent(uid: string): string[] {
+    const rank = ({ name, nodeId }: Instance): number =>
+      2 * Number(this.isIntact(name)) + Number(nodeId === this.#nodeId);
+    return this.expected
+      .filter(({ name }) => this.isCurrent(name, uid))
+      .sort((left, right) => rank(right) - rank(left))
+      .map(({ name }) => name);
   }
 
   serves(name: string): boolean {
     return this.ready.includes(this.clientOf(name) as WeaviateClient);
   }
 
-  /** Whether an instance serves, and its replicas have caught up. */
-  isCurrent(name: string): boolean {
-    return this.serves(name) && this.#mirror.instances.get(name)?.catchUp === undefined;
+  /** Whether an instance serves, and its replicas of one collection or of all have caught up. */
+  isCurrent(name: string, uid?: string): boolean {
+    const { instances, skipped } = this.#mirror;
+    const { catchUp, staleCollections, checked = 0 } = (name === this.own?.name ? this.own : instances.get(name)) ?? {};
+    const isExempt = uid !== undefined && staleCollections?.includes(uid) === false;
+    return this.serves(name) && checked >= (skipped[name] ?? 0) && (catchUp === undefined || isExempt);
+  }
+
+  /** Whether an instance serves, and needs no repair. */
+  isIntact(name: string): boolean {
+    const { unrepairedCrashes, unrepairedCopies } = this.#mirror.instances.get(name) ?? {};
+    return this.serves(name) && (unrepairedCrashes ?? unrepairedCopies) === undefined;
   }
 
   reportOutage(): void {
@@ -87,7 +100,10 @@ export class InstancePool {
    * Tries the ready instances in turn. `work` must be idempotent.
    * @throws the first error
    */
-  async use<Result>(work: (client: WeaviateClient) => Promise<Result>, clients = this.ready): Promise<Result> {
+  async use<Result>(
+    work: (client: WeaviateClient) => Promise<Result>,
+    clients: Iterable<WeaviateClient> = this.ready,
+  ): Promise<Result> {
     let first: Error | undefined;
     for (const client of clients) {
       try {

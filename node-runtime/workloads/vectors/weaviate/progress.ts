@@ -13,6 +13,7 @@ export class ProgressRecorder {
   readonly inherited: Progress;
   applied: Progress["applied"];
   failure: Progress["failure"];
+  skipped: Progress["skipped"];
   /** Until the offloader has the previous leader's changes, its queue does not show what is settled. */
   inheritedBacklog: "unqueued" | "queued" = "unqueued";
   readonly #store: Store;
@@ -25,6 +26,7 @@ export class ProgressRecorder {
     this.#offloader = offloader;
     this.inherited = entry === undefined ? noProgress : (JSON.parse(entry.value) as Progress);
     this.applied = this.inherited.applied;
+    this.skipped = this.inherited.skipped;
     this.#saved = { progress: this.inherited, modRevision: entry?.modRevision ?? 0 };
   }
 
@@ -45,11 +47,11 @@ export class ProgressRecorder {
   }
 
   async #write(alongside: readonly Operation[]): Promise<number> {
-    const { applied, failure } = this;
+    const { applied, skipped, failure } = this;
     const { oldest, bytes: backlogBytes } = this.#offloader;
     let settled = Math.max(0, Math.min(applied, oldest - 1));
     if (this.inheritedBacklog === "unqueued") settled = Math.min(settled, this.inherited.settled);
-    const progress: Progress = { applied, settled, backlogBytes, failure };
+    const progress: Progress = { applied, settled, backlogBytes, skipped, failure };
     const { succeeded, revision } = await this.#store.txn({
       compare: [{ key: progressKey, target: "modRevision", operator: "=", value: this.#saved.modRevision }],
       then: [{ operation: "put", key: progressKey, value: JSON.stringify(progress) }, ...alongside],

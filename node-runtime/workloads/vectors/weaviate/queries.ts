@@ -1,149 +1,82 @@
-/** Searches and lists documents in Weaviate, and renders the results. */
+/** The searches, lists and counts of the Weaviate engine. */
+import { isDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
+import { countListed } from "../count.ts";
+import type { CountQuery, IndexQuery, ListQuery } from "../local-index/protocol.ts";
 import { Pacer } from "../pacer.ts";
-import { searchTimedOut } from "../problems.ts";
-import { toScores } from "../distance.ts";
-import { decodeDocument, toBytes } from "../layout.ts";
-import type { IndexQuery, ListQuery } from "../local-index/protocol.ts";
-import { type Hit, rank, renderScores } from "../ranking.ts";
+import { vectorProblem } from "../problems.ts";
 import { DocumentList, renderDocument } from "../render.ts";
-import { tokenizeQuery } from "../tokenizer.ts";
-import type { Collection, DocumentView } from "../types.ts";
-import type { WeaviateDeps } from "./deps.ts";
-import { Listing } from "./listing.ts";
-import type { Availability } from "./availability.ts";
-import { toFilters } from "./filters.ts";
-import type { SearchRequest, SearchResult } from "./generated/messages.ts";
-import { objectsPerCall, searchObjects, selectObjects, toChunks } from "./object-store.ts";
-import { joinKeywords, readValue, readVersion, type Version } from "./objects.ts";
-import type { InstancePool } from "./pool.ts";
-
-const keyAndHead = { non_ref_properties: ["key", "head"] };
+import type { DocumentView, Filter } from "../types.ts";
+import { listVersions } from "./listing.ts";
+import { toChunks } from "./object-store.ts";
+import type { Version } from "./objects.ts";
+import { Reader, type ReaderDeps } from "./reader.ts";
+import { describeRejections } from "./rejections.ts";
+import { Search } from "./search.ts";
 
 export class Queries {
-  readonly #store: WeaviateDeps["store"];
-  readonly #pool: InstancePool;
-  readonly #availability: Availability;
+  readonly #deps: ReaderDeps;
 
-  constructor({ pool, store }: Pick<WeaviateDeps, "pool" | "store">, availability: Availability) {
-    this.#store = store;
-    this.#pool = pool;
-    this.#availability = availability;
+  constructor(deps: ReaderDeps) {
+    this.#deps = deps;
   }
 
-  /**
-   * @param classEf the width that Weaviate uses unless more results are requested
-   * @returns a JSON array
-   */
-  async search(collection: Collection, query: IndexQuery, classEf: number): Promise<JsonParts> {
-    const { uid, offset, limit, view, filter, deadline } = query;
-    const width = query.ef > classEf ? query.ef : 0;
-    // If the ranking is longer than the page, only the page's documents are loaded.
-    const isPage =
-      query.depth === limit &&
-      limit <= objectsPerCall &&
-      width <= limit &&
-      (query.vector === null || query.text === null);
-    const found = new Map<string, SearchResult>();
-    const run = async (
-      request: SearchRequest,
-      toHit: (result: SearchResult) => Hit<string>,
-    ): Promise<Hit<string>[]> => {
-      if (filter !== null) request.filters = toFilters(filter);
-      if (isPage) request.properties = keyAndHead;
-      const results = await this.#run(uid, request, deadline - Date.now());
-      for (const result of results) found.set(result.metadata.id, result);
-      return results.map(toHit);
-    };
-    const vector = isPage && view.includeVector;
-    const hits = await rank(query, {
-      byVector: (near, depth) =>
-        run(
-          {
-            near_vector: { vector_bytes: toBytes(near) },
-            limit: Math.max(depth, width),
-            metadata: { uuid: true, distance: true, vector },
-          },
-          // Weaviate's distance for the dot product is 1 less than usearch's.
-          ({ metadata: { id, distance } }) => ({
-            key: id,
-            ...toScores(collection.distance === "dot" ? 1 + distance : distance, collection.distance),
-          }),
-        ),
-      byKeyword: (text, depth) => {
-        const keywords = joinKeywords(tokenizeQuery(text, "any"));
-        if (keywords === "") return [];
-        return run(
-          {
-            bm25_search: { query: keywords, properties: ["keywords"] },
-            limit: depth,
-            metadata: { uuid: true, score: true, vector },
-          },
-          ({ metadata: { id, score } }) => ({ key: id, score }),
-        );
-      },
-    });
-    const results = new DocumentList();
-    const ids = new Set<string>();
-    using pacer = new Pacer(deadline, false);
-    for (const page of toChunks(hits.slice(offset, offset + limit))) {
-      const ranked = page.map(({ key }) => found.get(key) as SearchResult);
-      const loaded = isPage ? ranked : await this.#load(query, ranked);
-      for (const [at, hit] of page.entries()) {
-        const result = loaded[at];
-        if (result === undefined) continue;
-        const { id } = readVersion(result);
-        // While a document is being replaced, both revisions exist.
-        if (ids.has(id)) continue;
-        ids.add(id);
-        results.add(renderDocument(id, decodeDocument(readValue(result)), view, renderScores(hit)));
-        if (pacer.isDue) await pacer.pause();
-      }
-    }
-    return results.finish();
+  /** @returns a JSON array */
+  async search(query: IndexQuery): Promise<JsonParts> {
+    const { mirror, settings } = this.#deps;
+    const collection = mirror.collectionsByUid.get(query.uid);
+    if (collection === undefined)
+      throw vectorProblem("collection-not-found", "the collection was deleted during the request");
+    const reader = this.#open(query, query.text !== null && query.match !== "any");
+    return new Search(reader, collection, query, settings().search.ef).run();
   }
 
   async list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
     using pacer = new Pacer(query.deadline, false);
-    const listing = this.#createListing(query);
-    const ids = (await listing.listVersions(query.limit + 1)).map(({ id }) => id);
-    const fields = { properties: keyAndHead, metadata: { uuid: true, vector: view.includeVector } };
+    const reader = this.#openComplete(query);
+    const versions = await listVersions(this.#deps.store, reader, { ...query, limit: query.limit + 1 });
     const documents = new DocumentList();
-    for (const page of toChunks(ids.slice(0, query.limit))) {
-      for (const result of await listing.read(page, fields)) {
-        documents.add(renderDocument(readVersion(result).id, decodeDocument(readValue(result)), view));
+    for (const page of toChunks(versions.slice(0, query.limit))) {
+      for (const [at, document] of (await reader.load(page, view.includeVector)).entries()) {
+        if (document !== undefined) documents.add(renderDocument(page[at]?.id ?? "", document, view));
         if (pacer.isDue) await pacer.pause();
       }
     }
-    return { documents: documents.finish(), last: ids.length > query.limit ? (ids.at(-2) ?? null) : null };
+    return {
+      documents: documents.finish(),
+      last: versions.length > query.limit ? (versions.at(-2)?.id ?? null) : null,
+    };
   }
 
-  /** Returns the latest revision of each document. */
-  listVersions(query: ListQuery): Promise<Version[]> {
-    return this.#createListing(query).listVersions(query.limit);
+  async listVersions(query: ListQuery): Promise<Version[]> {
+    return listVersions(this.#deps.store, this.#openComplete(query), query);
   }
 
-  #createListing(query: ListQuery): Listing {
-    return new Listing(this.#store, query, (request) => this.#run(query.uid, request, query.deadline - Date.now()));
+  async count(query: CountQuery): Promise<number> {
+    const count = await this.#openComplete(query).count();
+    return count ?? countListed((after, limit) => this.listVersions({ ...query, after, limit }));
   }
 
-  /** Returns the documents in the same order, and undefined for one that has been deleted or no longer matches the filter. */
-  async #load(query: IndexQuery, ranked: readonly SearchResult[]): Promise<(SearchResult | undefined)[]> {
-    const { uid, view, deadline } = query;
-    const fields = { properties: keyAndHead, metadata: { uuid: true, vector: view.includeVector } };
-    const uuids = ranked.map(({ metadata }) => metadata.id);
-    const results = await this.#run(uid, { ...selectObjects(uuids), ...fields }, deadline - Date.now());
-    const byUuid = new Map(results.map((result) => [result.metadata.id, result]));
-    // A document that was replaced after the ranking has a new UUID.
-    const replaced = ranked.filter(({ metadata }) => !byUuid.has(metadata.id)).map((each) => readVersion(each).id);
-    const latest = await this.#createListing({ ...query, after: "" }).read(replaced, fields);
-    const byId = new Map(latest.map((result) => [readVersion(result).id, result]));
-    return ranked.map((each) => byUuid.get(each.metadata.id) ?? byId.get(readVersion(each).id));
+  #openComplete(query: CountQuery): Reader {
+    const rejections = this.#deps.mirror.rejected.get(query.uid);
+    if (rejections === undefined) return this.#open(query, false);
+    throw vectorProblem(
+      "index-unavailable",
+      `the result could be incomplete, because ${describeRejections(rejections)}`,
+    );
   }
 
-  async #run(uid: string, request: SearchRequest, timeout: number): Promise<SearchResult[]> {
-    if (timeout <= 0) throw searchTimedOut();
-    await this.#availability.requireComplete(uid);
-    return this.#pool.use((client) => searchObjects(client, uid, request, timeout), this.#pool.searchable);
+  #open(query: CountQuery, needsAllWords: boolean): Reader {
+    const reader = new Reader(this.#deps, query);
+    if (reader.class.generation > 0 || !(needsAllWords || hasDateRange(query.filter))) return reader;
+    throw new Error(
+      "date ranges, and `match` other than any, are available once all nodes are upgraded and the collection has been rebuilt",
+    );
   }
+}
+
+function hasDateRange(filter: Filter | null): boolean {
+  if (filter === null) return false;
+  if ("field" in filter) return isDateField(filter.field);
+  return filter.operator === "not" ? hasDateRange(filter.filter) : filter.filters.some(hasDateRange);
 }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { digestValue, getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { Entry } from "../../../store/store.ts";
-import { decodeDocument, documentKey, parseDocumentKey, toBytes } from "../layout.ts";
+import { documentKey, parseDocumentKey, toVector } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
@@ -27,6 +27,10 @@ export function toExpected({ id, revision, value }: VersionedValue): ExpectedVal
   return { id, revision, digest: parseReference(value)?.digest ?? digestValue(value) };
 }
 
+/** If a repair has to write more documents again, the graph is probably split, and only a rebuild joins it. */
+const splitShare = 0.02;
+const minSplitRewrites = 100;
+
 export class Reconciler {
   readonly #deps: WeaviateDeps;
   readonly #objects: ObjectStore;
@@ -40,10 +44,10 @@ export class Reconciler {
    * Deletes the objects of replaced and deleted documents.
    * @returns their number
    */
-  async deleteObsolete(collection: Collection, signal: AbortSignal): Promise<number> {
+  async deleteObsolete(collection: Collection, signal: AbortSignal, through?: WeaviateClient): Promise<number> {
     await this.#objects.ensureClass(collection);
     let deleted = 0;
-    for await (const versions of this.#objects.scan(collection.uid)) {
+    for await (const versions of this.#objects.scan(collection.uid, through)) {
       signal.throwIfAborted();
       const obsolete = await this.#selectObsolete(collection, versions);
       await this.#objects.delete(collection, obsolete);
@@ -94,6 +98,7 @@ export class Reconciler {
     signal: AbortSignal,
   ): Promise<{ checked: number; repaired: number; lost: Version[] }> {
     const result = { checked: 0, repaired: await this.deleteObsolete(collection, signal), lost: [] as Version[] };
+    let rewrites = 0;
     for await (const { entries } of pagesWithPrefix(this.#deps.store, documentKey(collection.uid))) {
       // Documents that are still on their way to Weaviate need no repair.
       const recent = entries.filter(({ value }) => parseReference(value) === undefined);
@@ -111,7 +116,10 @@ export class Reconciler {
       const rewritten = await readLatest(this.#deps.store, collection.uid, repaired);
       const documents = rewritten.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
       if (documents.length > 0) await this.repairDocuments(collection, documents, signal, suspects);
+      rewrites += repaired.length;
     }
+    if (rewrites > Math.max(minSplitRewrites, splitShare * result.checked))
+      await this.#deps.mirror.updateClass(collection.uid, () => ({ isSplit: true }));
     return result;
   }
 
@@ -137,11 +145,12 @@ export class Reconciler {
       // The offloader retries these.
       if (mirror.isRejected(collection.uid, document.id)) continue;
       const found = copies.map((copy) => copy[at]);
-      const value = parseReference(document.value) === undefined ? document.value : found.find(Boolean)?.value;
+      const object = found.find(Boolean);
+      const value = parseReference(document.value) === undefined ? document.value : object?.value;
       if (value === undefined) absent.push(document);
       else if (
         !found.every((each) => each?.isIndexed) ||
-        !(await this.#isReachable(collection, { ...document, value }, suspects))
+        !(await this.#isReachable(collection, document, object?.vector, suspects))
       )
         incomplete.push({ ...document, value });
       signal.throwIfAborted();
@@ -156,15 +165,16 @@ export class Reconciler {
 
   async #isReachable(
     collection: Collection,
-    document: VersionedValue,
+    version: Version,
+    vector: Buffer | undefined,
     clients: readonly WeaviateClient[],
   ): Promise<boolean> {
-    if (clients.length === 0 || this.#deps.settings().index.shape === null) return true;
-    const { vector } = decodeDocument(document.value);
-    if (vector === null) return true;
-    return (await Promise.all(clients.map((client) => isReachable(client, collection, document, vector)))).every(
-      Boolean,
-    );
+    const { mirror } = this.#deps;
+    if (vector === undefined || vector.length === 0 || mirror.classes.get(collection.uid)?.current.shape === null)
+      return true;
+    const name = mirror.getClassName(collection.uid);
+    const results = await Promise.all(clients.map((client) => isReachable(client, name, collection, version, vector)));
+    return results.every(Boolean);
   }
 
   async #selectObsolete({ uid }: Collection, versions: readonly Version[]): Promise<Version[]> {
@@ -179,19 +189,20 @@ export class Reconciler {
  */
 async function isReachable(
   client: WeaviateClient,
-  { uid, distance }: Collection,
+  className: string,
+  { distance }: Collection,
   version: Version,
-  vector: Float32Array,
+  vector: Buffer,
 ): Promise<boolean> {
   const limit = 5;
-  const results = await searchObjects(client, uid, {
+  const results = await searchObjects(client, className, {
     limit,
-    near_vector: { vector_bytes: toBytes(vector) },
+    near_vector: { vector_bytes: vector },
     properties: { non_ref_properties: ["vectors"] },
     metadata: { uuid: true, distance: true },
   });
   const uuid = toUuid(version);
   if (results.some(({ metadata }) => metadata.id === uuid)) return true;
-  const own = distance === "dot" ? -vector.reduce((sum, value) => sum + value * value, 0) : 0;
+  const own = distance === "dot" ? -toVector(vector).reduce((sum, value) => sum + value * value, 0) : 0;
   return (results[limit - 1]?.metadata.distance ?? Infinity) <= own + 1e-5 * Math.max(1, -own);
 }

@@ -1,5 +1,5 @@
 /**
- * The keys through which members coordinate their Weaviate instances (format version 2). They describe one cluster's hosts,
+ * The keys through which members coordinate their Weaviate instances (format version 3). They describe one cluster's hosts,
  * so they are neither backed up nor replicated.
  */
 import type { PutOperation } from "../../../store/store.ts";
@@ -17,10 +17,24 @@ export const suspectWritesKey = `${recordsPrefix}suspect-writes`;
 export const incompletePrefix = `${recordsPrefix}incomplete/`;
 /** Followed by `UID/ID` of a document that Weaviate rejects. The value is Weaviate's error. */
 export const rejectedPrefix = `${recordsPrefix}rejected/`;
+/** The format version that all nodes can read. Without the key, it is 2. */
+export const formatKey = `${recordsPrefix}format`;
+/** Followed by a collection's UID. The value is a `ClassRecord`. Without it, the collection has generation 0. */
+export const classesPrefix = `${recordsPrefix}classes/`;
 export const instancesPrefix = `${recordsPrefix}instances/`;
 
+/** How current an instance's replicas are. */
+export interface Freshness {
+  /** Set while its replicas may differ from etcd. It grows with each document checked and each KiB received. */
+  readonly catchUp?: number | undefined;
+  /** The UIDs of the collections that may differ, if the others do not. */
+  readonly staleCollections?: readonly string[] | undefined;
+  /** It has checked the changes up to this revision. It records that only to pass {@link Progress.skipped}. */
+  readonly checked?: number | undefined;
+}
+
 /** A Weaviate process with one data directory. A member that has lost the directory registers a new instance. */
-export interface Instance {
+export interface Instance extends Freshness {
   /** Its node name in Weaviate, and the name of its directory. */
   readonly name: string;
   readonly nodeId: string;
@@ -33,8 +47,6 @@ export interface Instance {
   readonly unrepairedCrashes?: number | undefined;
   /** The number of replicas that were copied to it since its last repair, if there were any. */
   readonly unrepairedCopies?: number | undefined;
-  /** Set while its replicas may differ from etcd. It grows with each document checked and each KiB received. */
-  readonly catchUp?: number | undefined;
 }
 
 /** How far the leader has got with the changes of documents. */
@@ -45,6 +57,8 @@ export interface Progress {
   readonly settled: number;
   /** The size of the documents between the two. */
   readonly backlogBytes: number;
+  /** The last revision that was applied while an instance was down, by its name. */
+  readonly skipped?: Readonly<Record<string, number>> | undefined;
   /** Why Weaviate has not accepted the next change. */
   readonly failure?: string | undefined;
 }

@@ -28,6 +28,7 @@ async function createMember(t: TestContext, held: Record<string, number>) {
     pool: { isComplete: true, serves: () => true, clientOf: () => ({}) },
     mirror: {
       applied: { value: 2 },
+      skipped: {},
       isRejected: () => false,
       instances: new Map([["own", record]]),
       collectionsByUid: new Map([["1", collection]]),
@@ -109,4 +110,15 @@ test("a document counts as lost only after every instance has been asked", async
   clock.now += 60_000;
   assert.deepEqual(await check(), [0, "current"]);
   assert.match(monitor.report().reason ?? "", /documents are lost in these collections: default/);
+});
+
+test("a member records that it has checked the writes that the leader made without it", async (t) => {
+  const { check, mirror } = await createMember(t, { a: 1, b: 1 });
+  await check();
+  Object.assign(mirror.skipped, { own: 7 });
+  await check();
+  assert.doesNotMatch(JSON.stringify(mirror.instances.get("own")), /"checked":7/);
+  mirror.applied.value = 7;
+  await check();
+  assert.partialDeepStrictEqual(mirror.instances.get("own"), { checked: 7 });
 });

@@ -34,6 +34,8 @@ export class ReplicaMonitor {
   #watchedSince = 0;
   /** A replica may receive a write just after a majority has, so changes are checked one round later. */
   #applied = 0;
+  /** The changes up to this revision have been checked. */
+  #checked = 0;
   /** Once a member has caught up, its etcd's copy of a document counts. A write that Weaviate delivers late then changes nothing. */
   #state: "unknown" | "catching-up" | "caught-up" = "unknown";
   /** An estimate of the documents in the replicas that have not been copied yet. */
@@ -94,15 +96,20 @@ export class ReplicaMonitor {
     const applied = this.#state === "unknown" ? mirror.applied.value : this.#applied;
     this.#applied = mirror.applied.value;
     // An instance without a Raft leader cannot list its shards, and is the most likely one to miss writes.
-    await this.#readShares().catch((error: unknown) => {
-      if (this.#state === "unknown") throw error;
-    });
+    const hasShares = await this.#readShares().then(
+      () => true,
+      (error: unknown) => {
+        if (this.#state === "unknown") throw error;
+        return false;
+      },
+    );
     await this.#verifyShards(client, signal);
     for (const [uid, check] of this.#checks) {
       if (check.changed.size + check.missing.size === 0) continue;
       await availability.require(uid);
       await check.checkChanges(client, applied, signal);
     }
+    if (hasShares) this.#checked = applied;
     const checks = [...this.#checks.values()];
     if (this.#state !== "caught-up")
       this.#state = checks.some(({ missing }) => missing.size > 0) ? "catching-up" : "caught-up";
@@ -115,18 +122,33 @@ export class ReplicaMonitor {
 
   /** Tells the other nodes whether they can rely on this instance. */
   async publish(): Promise<void> {
-    const { local, mirror, now } = this.#deps;
+    const { local, mirror, pool, now } = this.#deps;
+    const { name } = local;
     if (this.#findObstacle() !== undefined) this.#state = "unknown";
-    const isBehind =
-      this.report().missingCopies === null ||
-      [...this.#shares.values()].some(({ isReceiving }) => isReceiving) ||
-      [...this.#checks.values()].some(({ missing, needsPurge }) => missing.size > 0 || needsPurge);
-    const catchUp = isBehind ? this.#progress : undefined;
-    const record = mirror.instances.get(local.name);
-    if (record === undefined || record.catchUp === catchUp) return;
-    if (isBehind && record.catchUp !== undefined && now() < this.#publishAt) return;
+    const isUnknown = this.report().missingCopies === null;
+    const stale = [...mirror.collectionsByUid.keys()].filter((uid) => {
+      const check = this.#checks.get(uid);
+      return (
+        this.#shares.get(uid)?.isReceiving === true || check?.needsPurge === true || (check?.missing.size ?? 0) > 0
+      );
+    });
+    const isBehind = isUnknown || stale.length > 0;
+    const freshness = {
+      catchUp: isBehind ? this.#progress : undefined,
+      staleCollections: isBehind && !isUnknown ? stale : undefined,
+      checked: this.#checked,
+    };
+    pool.own = { name, ...freshness };
+    const record = mirror.instances.get(name);
+    if (record === undefined) return;
+    const skipped = mirror.skipped[name] ?? 0;
+    const isUrgent =
+      isBehind !== (record.catchUp !== undefined) ||
+      String(freshness.staleCollections) !== String(record.staleCollections) ||
+      ((record.checked ?? 0) < skipped && skipped <= this.#checked);
+    if (!isUrgent && (record.catchUp === freshness.catchUp || now() < this.#publishAt)) return;
     this.#publishAt = now() + publishProgressMilliseconds;
-    await mirror.updateInstance(local.name, () => ({ catchUp }));
+    await mirror.updateInstance(name, () => freshness);
   }
 
   #findObstacle(): string | undefined {
@@ -146,10 +168,14 @@ export class ReplicaMonitor {
     if (inputs === this.#shareInputs) return;
     const shares = await topology.readShares(local.name);
     let awaited = 0;
-    for (const [uid, { held, awaitedFraction, hasLostShards }] of shares) {
-      const before = this.#shares.get(uid) ?? { held, hasLostShards };
+    for (const [uid, { className, held, awaitedFraction, hasLostShards }] of shares) {
+      const before = this.#shares.get(uid) ?? { className, held, hasLostShards };
       const isRecreated = before.hasLostShards && !hasLostShards;
-      if (isRecreated || held.some((shard) => !before.held.includes(shard))) this.#state = "unknown";
+      if (before.className !== className) {
+        // The leader has verified all replicas of a rebuilt class.
+        const check = this.#checks.get(uid);
+        if (check !== undefined && check.verifiedShards.length > 0) check.verifiedShards = held;
+      } else if (isRecreated || held.some((shard) => !before.held.includes(shard))) this.#state = "unknown";
       if (awaitedFraction === 0) continue;
       const count = counts.list().find(({ collection }) => collection.uid === uid)?.documents ?? 0;
       awaited += Math.max(1, Math.ceil(count * awaitedFraction));

@@ -2,7 +2,6 @@
 import type { Shard, ShardLayout } from "../../workload.ts";
 import type { CollectionStats } from "../local-index/protocol.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { toClassName } from "./objects.ts";
 import type { Plan, ShardReplicas } from "./placement.ts";
 
 interface NodeReport {
@@ -26,7 +25,7 @@ export async function describeShards(
   );
   const changing = new Set(steps.map(({ className, shard }) => `${className}/${shard}`));
   const described = collections.flatMap(({ collection, documents, vectors, storedBytes }) => {
-    const own = byClass.get(toClassName(collection.uid)) ?? [];
+    const own = byClass.get(mirror.getClassName(collection.uid)) ?? [];
     return own.map(({ className, shard, replicas }, at): Shard => {
       const counts = reports.get(`${className}/${shard}`)?.map(({ objectCount }) => objectCount) ?? [];
       const up = replicas.filter((name) => pool.readiness(name) === "ready").length;

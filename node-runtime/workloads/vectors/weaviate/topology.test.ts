@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toClassName } from "./objects.ts";
+import { toClassName } from "./classes.ts";
 import { Topology } from "./topology.ts";
 
 function createTopology(names = ["a", "b"]) {
@@ -9,22 +9,26 @@ function createTopology(names = ["a", "b"]) {
   const replicas = ["a"];
   const transfers: object[] = [];
   const removals: object[] = [];
-  const definition = { class: toClassName("1"), replicationConfig: { factor: 1 }, vectorIndexConfig: {} };
+  const definition = { class: toClassName("1", 0), replicationConfig: { factor: 1 }, vectorIndexConfig: {} };
   const status = { state: "HYDRATING" };
   const routes: Record<string, (body: object) => unknown> = {
-    schema: () => ({ classes: [definition] }),
     "replication/sharding-state": () => ({ shardingState: { shards: [{ shard: "s", replicas: [...replicas] }] } }),
     "replication/replicate": (body) => transfers.push({ ...body, status }),
     "replication/replicate/list": () => [...transfers],
     "replication/replicate/force-delete": () => transfers.pop(),
     "replication/scale": (body) => removals.push(body) && replicas.pop(),
   };
-  const client = { rest: (_: string, path: string, body: object) => routes[path.split("?")[0] ?? ""]?.(body) };
+  const client = {
+    listClasses: () => [definition],
+    rest: (_: string, path: string, body: object) => routes[path.split("?")[0] ?? ""]?.(body),
+  };
   const copyTargets: string[] = [];
   const topology = new Topology({
     mirror: {
       instances: new Map(names.map((name) => [name, { name, nodeId: name, state: "active" }])),
       collectionsByUid: new Map([["1", {}]]),
+      classes: new Map([["1", { current: { generation: 0 }, lastGeneration: 0 }]]),
+      getClassName: () => definition.class,
       updateInstance: (name: string) => copyTargets.push(name),
     },
     pool: {

@@ -3,17 +3,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ApiProblem } from "../../../http/problem.ts";
 import { documentKey } from "../layout.ts";
 import { recordCopy } from "./index-repair.ts";
+import { type ClassDefinition, describeClass, isSuperseded, parseClassName } from "./classes.ts";
 import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { parseClassName, toClassName } from "./objects.ts";
 import { describeShare, type Plan, planPlacement, type Share, type ShardReplicas, type Step } from "./placement.ts";
-import { incompletePrefix, type Instance, instancesPrefix, pendingMovesKey } from "./records.ts";
-
-interface ClassDefinition {
-  class: string;
-  replicationConfig: { factor: number };
-  vectorIndexConfig: { ef?: number };
-}
+import { classesPrefix, incompletePrefix, type Instance, instancesPrefix, pendingMovesKey } from "./records.ts";
 
 /** A copy or a move that Weaviate is carrying out. */
 interface Transfer {
@@ -40,6 +34,8 @@ export class Topology {
   readonly #shards = new Map<string, readonly ShardReplicas[]>();
   /** The transfers that were running in the leader's last round. */
   #transfers: readonly Transfer[] = [];
+  /** When each superseded class may be deleted. Reads that began before its replacement still use it. */
+  readonly #deleteAt = new Map<string, number>();
   /** The inputs of the last round, if it had nothing to do. */
   #settledInputs = "";
 
@@ -58,7 +54,7 @@ export class Topology {
         pool.isCurrent(name),
       ]),
       cluster.members(),
-      [...mirror.collectionsByUid.keys()],
+      Array.from(mirror.collectionsByUid.keys(), (uid) => [mirror.getClassName(uid), mirror.classes.get(uid)?.next]),
       settings().weaviate,
       settings().search.ef,
     ]);
@@ -69,10 +65,10 @@ export class Topology {
    * Otherwise etcd must keep the documents. A replica does not count until its transfer has ended.
    */
   listHolders(uid: string, level: "all" | "majority"): WeaviateClient[] | undefined {
-    const { pool, cluster, settings } = this.#deps;
+    const { pool, cluster, settings, mirror } = this.#deps;
     const members = cluster.members();
     const wanted = Math.min(settings().weaviate.replicationFactor, members.length);
-    const className = toClassName(uid);
+    const className = mirror.getClassName(uid);
     // Weaviate can lose the writes that reach a replica while it moves.
     if (wanted < 3 && this.#transfers.some(({ type, collection }) => type === "MOVE" && collection === className))
       return undefined;
@@ -96,7 +92,10 @@ export class Topology {
         Map.groupBy(shards, ({ className }) => className),
         ([className, group]) => {
           const isReceiving = transfers.some((each) => each.collection === className && each.targetNode === name);
-          return [parseClassName(className) ?? "", { ...describeShare(name, group, wanted), isReceiving }];
+          return [
+            parseClassName(className)?.uid ?? "",
+            { ...describeShare(name, group, wanted), className, isReceiving },
+          ];
         },
       ),
     );
@@ -187,7 +186,8 @@ export class Topology {
       const isEmpty = running.length === 0 && !shards.some(({ replicas }) => replicas.includes(instance.name));
       if (isEmpty && (instance.state === "draining" || this.#isGone(instance))) await this.#remove(instance);
     }
-    const isComplete = !hasUnused && classes.length === mirror.collectionsByUid.size;
+    const isRecorded = await this.#recordClasses(classes);
+    const isComplete = isRecorded && !hasUnused && classes.length === mirror.collectionsByUid.size;
     if (isComplete && !this.isTransferring) this.#settledInputs = inputs;
   }
 
@@ -243,15 +243,17 @@ export class Topology {
   }
 
   #isInUse(className: string): boolean {
-    return this.#deps.mirror.collectionsByUid.has(parseClassName(className) ?? "");
+    const { mirror } = this.#deps;
+    const { uid = "" } = parseClassName(className) ?? {};
+    return mirror.collectionsByUid.has(uid) && mirror.getClassName(uid) === className;
   }
 
   #rest<Response>(method: string, path: string, body?: object): Promise<Response> {
     return this.#deps.pool.use((client) => client.rest<Response>(method, path, body));
   }
 
-  async #listClasses(): Promise<ClassDefinition[]> {
-    return (await this.#rest<{ classes: ClassDefinition[] | null }>("GET", "schema")).classes ?? [];
+  #listClasses(): Promise<ClassDefinition[]> {
+    return this.#deps.pool.use((client) => client.listClasses());
   }
 
   async readShards(className: string): Promise<ShardReplicas[]> {
@@ -264,22 +266,54 @@ export class Topology {
 
   /** A class outlives its collection until the references to its objects have been deleted too. */
   async #deleteUnusedClasses(): Promise<{ classes: ClassDefinition[]; hasUnused: boolean }> {
-    const { store, mirror } = this.#deps;
+    const { store, mirror, settings } = this.#deps;
     const all = await this.#listClasses();
     const classes = all.filter((definition) => this.#isInUse(definition.class));
-    for (const definition of all) {
-      const uid = parseClassName(definition.class);
-      if (uid === undefined || classes.includes(definition)) continue;
-      this.#shards.delete(definition.class);
-      const { entries, revision } = await store.range({ prefix: documentKey(uid), keysOnly: true, limit: 1 });
-      await mirror.seen.reach(revision, AbortSignal.timeout(10_000));
-      if (entries.length === 0 && !this.#isInUse(definition.class))
-        await this.#rest("DELETE", `schema/${definition.class}`);
+    let hasUnused = false;
+    for (const { class: name } of all) {
+      const { uid, generation = 0 } = parseClassName(name) ?? {};
+      if (uid === undefined || classes.some((each) => each.class === name)) continue;
+      this.#shards.delete(name);
+      if (generation === mirror.classes.get(uid)?.next?.generation && mirror.collectionsByUid.has(uid)) continue;
+      hasUnused = true;
+      if (isSuperseded(generation, mirror.classes.get(uid))) {
+        const grace = generation < mirror.getClass(uid).generation ? settings().weaviate.offloadAfter : 0;
+        this.#deleteAt.set(name, this.#deleteAt.get(name) ?? performance.now() + grace);
+        if (performance.now() < (this.#deleteAt.get(name) ?? 0)) continue;
+      } else if (!(await this.#isDropped(uid))) continue;
+      await this.#rest("DELETE", `schema/${name}`);
+      this.#deleteAt.delete(name);
     }
-    return {
-      classes,
-      hasUnused: all.some((each) => !classes.includes(each) && parseClassName(each.class) !== undefined),
-    };
+    for (const uid of Array.from(mirror.classes.keys())) {
+      if (!mirror.collectionsByUid.has(uid) && !all.some((each) => parseClassName(each.class)?.uid === uid))
+        await store.txn({ then: [{ operation: "delete", key: classesPrefix + uid }] });
+    }
+    return { classes, hasUnused };
+  }
+
+  async #isDropped(uid: string): Promise<boolean> {
+    const { store, mirror } = this.#deps;
+    const { entries, revision } = await store.range({ prefix: documentKey(uid), keysOnly: true, limit: 1 });
+    await mirror.seen.reach(revision, AbortSignal.timeout(10_000));
+    return entries.length === 0 && !mirror.collectionsByUid.has(uid);
+  }
+
+  /**
+   * Records the settings of the classes that an earlier release has created.
+   * @returns false if etcd has rejected that, for example because it is full
+   */
+  async #recordClasses(classes: readonly ClassDefinition[]): Promise<boolean> {
+    const { mirror } = this.#deps;
+    try {
+      for (const definition of classes) {
+        const { uid = "" } = parseClassName(definition.class) ?? {};
+        if (!mirror.classes.has(uid) && this.#isInUse(definition.class))
+          await mirror.registerClass(uid, describeClass(definition));
+      }
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   /**
@@ -333,7 +367,7 @@ export class Topology {
     this.#shards.delete(collection);
     if (type === "CREATE") {
       log.error(step, "all replicas of a shard are lost, so it continues without its documents");
-      const key = incompletePrefix + (parseClassName(collection) ?? "");
+      const key = incompletePrefix + (parseClassName(collection)?.uid ?? "");
       await store.txn({ then: [{ operation: "put", key, value: "" }] });
       // The repair that follows lists the lost documents, and keeps the alert firing.
       await recordCopy(mirror, step.target);

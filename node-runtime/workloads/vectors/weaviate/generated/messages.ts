@@ -50,10 +50,20 @@ export interface FilterTarget {
 export interface BM25 {
   query?: string;
   properties?: readonly string[];
+  search_operator?: SearchOperatorOptions;
+}
+
+export interface SearchOperatorOptions {
+  operator?: "UNSPECIFIED" | "AND";
 }
 
 export interface NearVector {
   vector_bytes?: Uint8Array | string;
+  targets?: Targets;
+}
+
+export interface Targets {
+  target_vectors?: readonly string[];
 }
 
 export interface SearchReply {
@@ -87,6 +97,11 @@ export interface MetadataResult {
   distance: number;
   score: number;
   vector_bytes: Buffer;
+  vectors: NamedVector[];
+}
+
+export interface NamedVector {
+  vector_bytes: Buffer;
 }
 
 export interface BatchObjectsRequest {
@@ -99,6 +114,7 @@ export interface BatchObject {
   properties?: BatchProperties;
   collection?: string;
   vector_bytes?: Uint8Array | string;
+  vectors?: readonly BatchVector[];
 }
 
 export interface BatchProperties {
@@ -125,6 +141,11 @@ export interface TextArrayProperty {
   prop_name?: string;
 }
 
+export interface BatchVector {
+  name?: string;
+  vector_bytes?: Uint8Array | string;
+}
+
 export interface BatchObjectsReply {
   errors: BatchError[];
 }
@@ -145,7 +166,9 @@ export interface BatchDeleteReply {
 
 export interface AggregateRequest {
   collection?: string;
+  objects_count?: boolean;
   aggregations?: readonly Aggregation[];
+  filters?: Filters;
 }
 
 export interface Aggregation {
@@ -163,6 +186,7 @@ export interface AggregateReply {
 }
 
 export interface AggregateResult {
+  objects_count: string;
   aggregations: AggregatedProperties;
 }
 

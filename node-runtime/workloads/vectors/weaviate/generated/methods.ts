@@ -51,10 +51,20 @@ function writeFilterTarget(writer: Writer, message: types.FilterTarget): void {
 function writeBM25(writer: Writer, message: types.BM25): void {
   if (message.query !== undefined) writer.bytes(10, message.query);
   if (message.properties !== undefined) for (const item of message.properties) writer.bytes(18, item);
+  if (message.search_operator !== undefined) writer.message(26, message.search_operator, writeSearchOperatorOptions);
+}
+
+function writeSearchOperatorOptions(writer: Writer, message: types.SearchOperatorOptions): void {
+  if (message.operator !== undefined) writer.integer(8, {"UNSPECIFIED":0,"AND":2}[message.operator]);
 }
 
 function writeNearVector(writer: Writer, message: types.NearVector): void {
   if (message.vector_bytes !== undefined) writer.bytes(34, message.vector_bytes);
+  if (message.targets !== undefined) writer.message(50, message.targets, writeTargets);
+}
+
+function writeTargets(writer: Writer, message: types.Targets): void {
+  if (message.target_vectors !== undefined) for (const item of message.target_vectors) writer.bytes(10, item);
 }
 
 function readSearchReply(reader: Reader, end: number): types.SearchReply {
@@ -132,7 +142,7 @@ function readPropertyValue(reader: Reader, end: number): types.PropertyValue {
 }
 
 function readMetadataResult(reader: Reader, end: number): types.MetadataResult {
-  const message: types.MetadataResult = { id: "", distance: 0, score: 0, vector_bytes: noBytes };
+  const message: types.MetadataResult = { id: "", distance: 0, score: 0, vector_bytes: noBytes, vectors: [] };
   while (reader.position < end) {
     const tag = reader.number();
     switch (tag) {
@@ -140,6 +150,19 @@ function readMetadataResult(reader: Reader, end: number): types.MetadataResult {
       case 61: message.distance = reader.float(); break;
       case 93: message.score = reader.float(); break;
       case 154: message.vector_bytes = reader.bytes(); break;
+      case 186: message.vectors.push(readNamedVector(reader, reader.end())); break;
+      default: reader.skip(tag);
+    }
+  }
+  return message;
+}
+
+function readNamedVector(reader: Reader, end: number): types.NamedVector {
+  const message: types.NamedVector = { vector_bytes: noBytes };
+  while (reader.position < end) {
+    const tag = reader.number();
+    switch (tag) {
+      case 26: message.vector_bytes = reader.bytes(); break;
       default: reader.skip(tag);
     }
   }
@@ -156,6 +179,7 @@ function writeBatchObject(writer: Writer, message: types.BatchObject): void {
   if (message.properties !== undefined) writer.message(26, message.properties, writeBatchProperties);
   if (message.collection !== undefined) writer.bytes(34, message.collection);
   if (message.vector_bytes !== undefined) writer.bytes(50, message.vector_bytes);
+  if (message.vectors !== undefined) for (const item of message.vectors) writer.message(186, item, writeBatchVector);
 }
 
 function writeBatchProperties(writer: Writer, message: types.BatchProperties): void {
@@ -180,6 +204,11 @@ function writeStructValue(writer: Writer, message: types.StructValue): void {
 function writeTextArrayProperty(writer: Writer, message: types.TextArrayProperty): void {
   if (message.values !== undefined) for (const item of message.values) writer.bytes(10, item);
   if (message.prop_name !== undefined) writer.bytes(18, message.prop_name);
+}
+
+function writeBatchVector(writer: Writer, message: types.BatchVector): void {
+  if (message.name !== undefined) writer.bytes(10, message.name);
+  if (message.vector_bytes !== undefined) writer.bytes(26, message.vector_bytes);
 }
 
 function readBatchObjectsReply(reader: Reader, end: number): types.BatchObjectsReply {
@@ -226,7 +255,9 @@ function readBatchDeleteReply(reader: Reader, end: number): types.BatchDeleteRep
 
 function writeAggregateRequest(writer: Writer, message: types.AggregateRequest): void {
   if (message.collection !== undefined) writer.bytes(10, message.collection);
+  if (message.objects_count !== undefined) writer.integer(160, Number(message.objects_count));
   if (message.aggregations !== undefined) for (const item of message.aggregations) writer.message(170, item, writeAggregation);
+  if (message.filters !== undefined) writer.message(322, message.filters, writeFilters);
 }
 
 function writeAggregation(writer: Writer, message: types.Aggregation): void {
@@ -252,10 +283,11 @@ function readAggregateReply(reader: Reader, end: number): types.AggregateReply {
 }
 
 function readAggregateResult(reader: Reader, end: number): types.AggregateResult {
-  const message: types.AggregateResult = { aggregations: noAggregatedProperties };
+  const message: types.AggregateResult = { objects_count: "0", aggregations: noAggregatedProperties };
   while (reader.position < end) {
     const tag = reader.number();
     switch (tag) {
+      case 8: message.objects_count = reader.decimal(true); break;
       case 18: message.aggregations = readAggregatedProperties(reader, reader.end()); break;
       default: reader.skip(tag);
     }

@@ -1,0 +1,179 @@
+/** The reads of one request from one collection. They return complete results although documents change meanwhile, or fail. */
+import { compareKeys } from "../../../store/keys.ts";
+import { getValueRevision } from "../../../store/offloaded-store.ts";
+import type { Store } from "../../../store/store.ts";
+import { collectionsPrefix, decodeDocument, documentKey, type StoredDocument } from "../layout.ts";
+import type { CountQuery } from "../local-index/protocol.ts";
+import { searchTimedOut } from "../problems.ts";
+import type { Availability, Route } from "./availability.ts";
+import type { TrackedChanges } from "./change-log.ts";
+import type { ClassSettings } from "./classes.ts";
+import type { WeaviateDeps } from "./deps.ts";
+import { readLatest } from "./entries.ts";
+import { maxResults } from "./environment.ts";
+import { allOf, matchesFilter, toFilters } from "./filters.ts";
+import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
+import * as methods from "./generated/methods.ts";
+import { searchObjects, selectObjects, toChunks } from "./object-store.ts";
+import { readValue, readVersion, toUuid, type Version } from "./objects.ts";
+
+export interface ReaderDeps extends WeaviateDeps {
+  readonly availability: Availability;
+  /** Resolves references. */
+  readonly documents: Pick<Store, "get">;
+}
+
+export interface Match extends Version {
+  readonly result: SearchResult;
+}
+
+interface FindOptions {
+  /** In addition to the query's filter. */
+  readonly conditions?: readonly Filters[];
+  /** Returns the candidates that count. It may stop after the wanted number. */
+  readonly select?: ((candidates: Match[]) => Promise<Match[]>) | undefined;
+  /** Whether a short result must be confirmed with etcd. */
+  readonly isExact?: boolean;
+}
+
+export class Reader {
+  readonly class: ClassSettings;
+  readonly #deps: ReaderDeps;
+  readonly #query: CountQuery;
+  readonly #className: string;
+  readonly #filters: Filters[];
+
+  constructor(deps: ReaderDeps, query: CountQuery) {
+    this.#deps = deps;
+    this.#query = query;
+    this.class = deps.mirror.getClass(query.uid);
+    this.#className = deps.mirror.getClassName(query.uid);
+    this.#filters = query.filter === null ? [] : [toFilters(query.filter)];
+  }
+
+  track(): TrackedChanges {
+    return this.#deps.mirror.changeLog.track(this.#query.uid);
+  }
+
+  /** Waits until this node has seen all changes that Weaviate may have. */
+  async sync(): Promise<void> {
+    const { store, mirror } = this.#deps;
+    if (this.#query.allowsStale === true) return;
+    const { revision } = await store.range({ start: collectionsPrefix, end: `${collectionsPrefix}\0` });
+    await mirror.seen.reach(revision, AbortSignal.timeout(this.#getTimeout()));
+  }
+
+  /** Returns the latest revisions of at least `wanted` documents that match the filter, if there are that many. */
+  async find(wanted: number, request: SearchRequest, options: FindOptions = {}): Promise<Match[]> {
+    const filters = allOf([...(options.conditions ?? []), ...this.#filters]);
+    for (let limit = wanted; ;) {
+      using changes = this.track();
+      const { matches, received } = await this.#search({ ...request, limit, ...(filters && { filters }) });
+      const selected = (await options.select?.(matches)) ?? matches;
+      if (selected.length >= wanted) return selected;
+      if (options.isExact === true) await this.sync();
+      const omitted = changes.list().length;
+      if (received + omitted < limit) return selected;
+      if (limit === maxResults) throw new Error(`the request has more than ${maxResults} candidates; narrow it`);
+      limit = Math.min(maxResults, (received < limit ? 2 : 4) * limit + omitted);
+    }
+  }
+
+  /** Returns the documents in the same order, and undefined for one that has been deleted or no longer matches the filter. */
+  async load(versions: readonly Version[], vector: boolean): Promise<(StoredDocument | undefined)[]> {
+    const ids = versions.map(({ id }) => id);
+    const fields = { properties: { non_ref_properties: ["key", "head"] }, metadata: { uuid: true, vector } };
+    const { matches } = await this.#search({ ...selectObjects(versions.map(toUuid)), ...fields });
+    const found = new Map<string, StoredDocument>(
+      matches.map(({ id, result }) => [id, decodeDocument(readValue(result))]),
+    );
+    for (const { id, document } of await this.readFromEtcd(ids.filter((id) => !found.has(id)))) found.set(id, document);
+    return ids.map((id) => found.get(id));
+  }
+
+  /** Returns those of the documents that match the filter. etcd has a document in full for a while after each change. */
+  async readFromEtcd(ids: readonly string[]): Promise<(Version & { document: StoredDocument })[]> {
+    const { uid, filter, allowsStale } = this.#query;
+    const options = { consistency: allowsStale === true ? "stale" : "linearizable" } as const;
+    const found: (Version & { document: StoredDocument })[] = [];
+    for (const chunk of toChunks(ids)) {
+      this.#getTimeout();
+      const entries = await Promise.all(chunk.map((id) => this.#deps.documents.get(documentKey(uid, id), options)));
+      for (const [at, entry] of entries.entries()) {
+        if (entry === null) continue;
+        const document = decodeDocument(entry.value);
+        if (filter === null || matchesFilter(filter, document.fields))
+          found.push({ id: chunk[at] ?? "", revision: entry.modRevision, document });
+      }
+    }
+    return found;
+  }
+
+  /** Returns undefined if a document may count twice, or if no single instance can count. */
+  async count(): Promise<number | undefined> {
+    using changes = this.track();
+    const { clients, isPartial } = await this.#route();
+    if (isPartial) return undefined;
+    const filters = allOf(this.#filters);
+    const request = { collection: this.#className, objects_count: true, ...(filters && { filters }) };
+    const reply = await this.#deps.pool.use(
+      (client) => client.call(methods.aggregate, request, this.#getTimeout()),
+      clients,
+    );
+    await this.sync();
+    return changes.list().some((each) => each.isReplacement) ? undefined : Number(reply.single_result.objects_count);
+  }
+
+  async #search(request: SearchRequest): Promise<{ matches: Match[]; received: number }> {
+    const { pool, mirror, store } = this.#deps;
+    const { clients, isPartial } = await this.#route();
+    const applied = mirror.applied.value;
+    const search = async (client: Route["clients"][number]): Promise<Match[]> =>
+      (await searchObjects(client, this.#className, request, this.#getTimeout())).map((result) => ({
+        ...readVersion(result),
+        result,
+      }));
+    if (!isPartial) {
+      const matches = await pool.use(search, clients);
+      return { matches: selectLatest(matches), received: matches.length };
+    }
+    const union = new Map(
+      (await Promise.all(clients.map(search))).flat().map((each) => [each.result.metadata.id, each]),
+    );
+    const merged = [...union.values()].sort(getOrder(request)).slice(0, request.limit);
+    // Each instance may have read another one's shards from a replica that still has replaced and deleted documents.
+    const entries = this.#query.allowsStale === true ? undefined : await readLatest(store, this.#query.uid, merged);
+    const live = merged.filter(({ revision }, at) => {
+      if (entries === undefined) return true;
+      const latest = entries[at] && getValueRevision(entries[at]);
+      return latest !== undefined && (latest === revision || latest > applied);
+    });
+    return { matches: selectLatest(live), received: merged.length };
+  }
+
+  #route(): Promise<Route> {
+    const { uid, deadline, allowsStale = false } = this.#query;
+    return this.#deps.availability.route(uid, deadline, allowsStale);
+  }
+
+  /** @throws ApiProblem after the deadline */
+  #getTimeout(): number {
+    const timeout = this.#query.deadline - Date.now();
+    if (timeout <= 0) throw searchTimedOut();
+    return timeout;
+  }
+}
+
+/** Returns the order in which Weaviate sorts the results of a request. */
+export function getOrder({ near_vector, bm25_search }: SearchRequest): (left: Match, right: Match) => number {
+  if (near_vector !== undefined) return (left, right) => left.result.metadata.distance - right.result.metadata.distance;
+  if (bm25_search !== undefined) return (left, right) => right.result.metadata.score - left.result.metadata.score;
+  return (left, right) => compareKeys(left.id, right.id);
+}
+
+/** While a document is being replaced, both revisions exist. */
+export function selectLatest(matches: readonly Match[]): Match[] {
+  const latest = new Map<string, Match>();
+  for (const match of matches) if (match.revision > (latest.get(match.id)?.revision ?? -1)) latest.set(match.id, match);
+  return matches.filter((match) => latest.get(match.id) === match);
+}

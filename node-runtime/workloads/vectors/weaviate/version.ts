@@ -1,0 +1,31 @@
+/** Decides whether an executable of Weaviate may open this member's data. */
+import { createReadStream } from "node:fs";
+import { weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
+
+/** The minor version that clusters of format version 2 run. */
+export const previousMinor = 33;
+export const supportedMinor = 39;
+
+/**
+ * Weaviate has no `--version` flag, so this reads the API description in the executable.
+ * @returns undefined for a wrapper script
+ */
+export async function readMinorVersion(executable: string): Promise<number | undefined> {
+  let previous = "";
+  for await (const chunk of createReadStream(executable, { encoding: "latin1", highWaterMark: 1 << 20 })) {
+    const text = previous + (chunk as string);
+    const [, minor] = /"email": "hello@weaviate\.io"\s*\},\s*"version": "1\.(\d+)\./.exec(text) ?? [];
+    if (minor !== undefined) return Number(minor);
+    previous = text.slice(-100);
+  }
+  return undefined;
+}
+
+/**
+ * Several versions between the two lose vectors when they save a graph, and an earlier one cannot read a later one's graphs.
+ * @throws unless the version may run
+ */
+export function requireSupported(minor: number | undefined, isUpgraded: boolean): void {
+  if (minor === undefined || minor >= supportedMinor || (minor === previousMinor && !isUpgraded)) return;
+  throw new Error(`Weaviate 1.${minor} cannot run this cluster. ${weaviate.installHint}`);
+}

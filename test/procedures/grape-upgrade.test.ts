@@ -1,0 +1,116 @@
+/** A Grape cluster moves from Weaviate 1.33 and format version 2 to this checkout. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
+import { timed, until } from "../support/until.ts";
+import { ensureReleasedPackage } from "../upgrade/released-package.ts";
+import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
+import { apiKey, listProcesses } from "./cluster.ts";
+import { expectRestarts } from "./procedures.ts";
+import { createOperatorProject, installPackage } from "./project.ts";
+import { Stack } from "./stack.ts";
+
+const oldRelease = "e01566e1917596378fbe75f417d8af6d11fdf806";
+const dimension = 32;
+const footers = 500;
+const initial = 2_500;
+
+/** The first documents have the same vector, which damages the old release's graph. */
+const documentOf = (seed: number, version = 0) => ({
+  id: `d${seed}`,
+  content: `Straße ${seed}, fixed in 1.${seed}.${version}. ${"修改用户密码 ".repeat(seed % 7 === 0 ? 200 : 1)}`,
+  metadata: { seed, version, date: new Date(Date.UTC(2020, 0, 1 + seed)).toISOString() },
+  vector: seededVector(seed < footers ? 0 : seed, dimension),
+});
+
+test("pulumi up upgrades Weaviate under load, and every document is intact and found by its vector", async (t) => {
+  await using cleanup = new AsyncDisposableStack();
+  const project = await createOperatorProject(cleanup, await ensureReleasedPackage(oldRelease));
+  Object.assign(project.env, { QUORUMKIT_ETCD: undefined, QUORUMKIT_WEAVIATE: undefined });
+  const vectors = { dimension, weaviate: { offload_after: "1s" }, index: { hnsw: { m: 16, ef_construction: 64 } } };
+  const stack = cleanup.use(await Stack.init(project, "prod", { system: "grape", vectors }, 3));
+  const listVersions = async () => {
+    const processes = (await Promise.all(stack.members.map(listProcesses))).flatMap(([, ...engines]) => engines);
+    return (await Promise.all(processes.map(({ pid }) => readMinorVersion(`/proc/${pid}/exe`)))).filter(Boolean);
+  };
+  const stop = new AbortController();
+  try {
+    await stack.shell("pulumi up --skip-preview");
+    assert.deepEqual(await listVersions(), [33, 33, 33]);
+    const clients = stack.members.map(({ url }) => new VectorClient(url, apiKey));
+    const pick = (round: number) => clients[round % clients.length] as VectorClient;
+    const model = new Map(seedsOf(0, initial).map((seed) => [`d${seed}`, documentOf(seed)]));
+    await pick(0).post("documents/batch", { documents: [...model.values()] });
+    await pick(0).post("collections", { name: "empty" });
+
+    let [attempt, writes, reads, failedReads] = [0, 0, 0, 0];
+    const wrong: string[] = [];
+    const write = async (): Promise<void> => {
+      for (let round = 1; !stop.signal.aborted; round += 1, writes += 1) {
+        const documents = [documentOf(initial + round), documentOf(footers + (round % 500), round)];
+        const deleted = `d${2 * footers + (round % 500)}`;
+        await until("a write is acknowledged", 120_000, async () => {
+          await pick((attempt += 1)).post("documents/batch", { documents });
+          return pick(attempt).post("documents/delete", { ids: [deleted] });
+        });
+        for (const document of documents) model.set(document.id, document);
+        model.delete(deleted);
+        await delay(200);
+      }
+    };
+    const read = async (): Promise<void> => {
+      for (let round = 0; !stop.signal.aborted; round += 1, reads += 1) {
+        const seed = 3 * footers + ((round * 37) % 1_000);
+        const found = await pick(round)
+          .searchIds({ query: "Straße", filter: { seed } })
+          .catch(() => void (failedReads += 1));
+        if (found !== undefined && found.join() !== `d${seed}`) wrong.push(`d${seed}: [${found.join()}]`);
+        await delay(100);
+      }
+    };
+    const load = Promise.all([write(), read()]);
+    load.catch(() => undefined);
+    await installPackage(project);
+    await timed(t, "pulumi up", () => expectRestarts(stack, {}));
+    await timed(t, "the rebuild", () =>
+      until("the collections are rebuilt", 300_000, async () => {
+        const { collections } = (await pick(0).send("GET", "collections")).body as { collections: object[] };
+        assert.partialDeepStrictEqual(collections, [{ status: "ready" }, { status: "ready" }]);
+        return true;
+      }),
+    );
+    stop.abort();
+    await load;
+    t.diagnostic(`${writes} rounds of writes, and ${reads} searches of which ${failedReads} failed`);
+    assert.deepEqual(wrong, []);
+    assert.deepEqual(await listVersions(), [supportedMinor, supportedMinor, supportedMinor]);
+
+    const expected = [...model.keys()].sort().map((id) => model.get(id) ?? assert.fail());
+    for (const client of clients) {
+      const listed = await listAll(client);
+      assert.deepEqual(
+        listed.map((each) => ({ ...each, vector: each.vector.map(Math.fround) })),
+        expected,
+      );
+      const equal = await client.searchIds({ vector: documentOf(0).vector, top_k: footers });
+      assert.deepEqual(
+        equal.sort(),
+        seedsOf(0, footers)
+          .map((seed) => `d${seed}`)
+          .sort(),
+      );
+      assert.deepEqual(await client.searchIds({ query: "STRASSE 1.2000.0", match: "all" }), ["d2000"]);
+      const filter = { date: { $gte: "2020-01-01", $lt: "2020-01-11" } };
+      assert.equal((await client.searchIds({ query: "密码", filter, top_k: 20 })).length, 10);
+    }
+    for (const [at, { id, vector, metadata }] of expected.entries())
+      if (metadata.seed >= footers) assert.deepEqual(await pick(at).searchIds({ vector, top_k: 1 }), [id]);
+  } catch (error) {
+    await stack.saveLogs(t);
+    throw error;
+  } finally {
+    stop.abort();
+  }
+});
