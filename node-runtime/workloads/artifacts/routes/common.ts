@@ -1,7 +1,7 @@
 /** What the routes of both APIs share: their dependencies, access control and request bodies. */
-import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from "fastify";
-import { allowSlowBody } from "../../../http/error-handlers.ts";
+import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
+import { readStreamedBody } from "../../../http/streamed-body.ts";
 import type { ArtifactContext } from "../context.ts";
 import { keys, type Reader, type RepositoryRecord } from "../layout.ts";
 import { list, type Listing, type ListOptions } from "../listings.ts";
@@ -80,43 +80,10 @@ export function readCondition<Tag extends string | undefined>(
   return { ifMatch: headers["if-match"], ifNoneMatch: headers["if-none-match"], tag };
 }
 
-/** Leaves the bodies of this scope's requests unread, whatever their type. */
-export function acceptStreams(scope: FastifyInstance): void {
-  scope.removeAllContentTypeParsers();
-  scope.addContentTypeParser("*", (_request, _payload, done) => {
-    done(null);
-  });
-}
-
-/** The rest of a rejected body is read for this long, because a reset could make the client miss the response. */
-const lingerMilliseconds = 10_000;
-
 export function readBody({ settings }: RouteDeps, { raw, headers }: FastifyRequest): Body {
-  async function* read(): AsyncGenerator<Buffer, void> {
-    allowSlowBody(raw);
-    let isWaiting = true;
-    const idle = setTimeout(() => {
-      if (isWaiting) raw.destroy();
-    }, settings().idleTimeout);
-    try {
-      for await (const chunk of raw.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-        isWaiting = false;
-        yield chunk;
-        isWaiting = true;
-        idle.refresh();
-      }
-    } catch (cause) {
-      throw artifactProblem("upload-interrupted", "the connection closed or was idle before the body was complete", {
-        cause,
-      });
-    } finally {
-      clearTimeout(idle);
-      if (!raw.readableEnded) {
-        raw.resume();
-        setTimeout(() => raw.complete || raw.destroy(), lingerMilliseconds).unref();
-      }
-    }
-  }
+  const chunks = readStreamedBody(raw, settings().idleTimeout, (cause) =>
+    artifactProblem("upload-interrupted", "the connection closed or was idle before the body was complete", { cause }),
+  );
   const length = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : undefined;
-  return { chunks: read(), length };
+  return { chunks, length };
 }

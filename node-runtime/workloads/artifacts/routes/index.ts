@@ -1,7 +1,8 @@
 import type { FastifyInstance } from "fastify";
 import { acceptJsonFromCurl } from "../../../http/json-body.ts";
+import { acceptStreams } from "../../../http/streamed-body.ts";
 import { adminRoutes, ownershipRoutes } from "./admin.ts";
-import { acceptStreams, type RouteDeps } from "./common.ts";
+import type { RouteDeps } from "./common.ts";
 import { fileRoutes } from "./files.ts";
 import { nameRoutes } from "./names.ts";
 import { registryRoutes } from "./registry.ts";
