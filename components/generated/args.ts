@@ -644,10 +644,14 @@ export interface SecurityApiKeysItemArgs {
   inference?: Input<SecurityApiKeysInferenceItemArgs>;
   /** Task types that the API key may submit, claim, read and change. If empty, all types are allowed. Default: []. Apply mode: hot. Since 0.1.0. */
   taskTypes?: Input<Input<string>[]>;
-  /** Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter. Default: []. Apply mode: hot. Since 0.1.0. */
   keyValuePrefixes?: Input<Input<string>[]>;
   /** Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed. Default: []. Apply mode: hot. Since 0.1.0. */
   repositories?: Input<Input<string>[]>;
+  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Apply mode: hot. Since 0.1.0. */
+  collections?: Input<Input<string>[]>;
+  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Apply mode: hot. Since 0.1.0. */
+  filter?: Input<Record<string, unknown>>;
   /** Networks from which the API key may be used. If empty, all networks are allowed. Default: []. Apply mode: hot. Since 0.1.0. */
   ipAllowlist?: Input<Input<string>[]>;
   /** Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires. Apply mode: hot. Since 0.1.0. */
@@ -1270,7 +1274,7 @@ export interface VectorsArgs {
   distance?: Input<"cosine" | "dot" | "l2">;
   /** Maximum number of documents in all collections together. Further documents get 507. Default: 10000000. Range: 1 to 1000000000. Unit: documents. Apply mode: hot. Since 0.1.0. */
   maxDocuments?: Input<number>;
-  /** Maximum number of collections. For many tenants, use one collection and a metadata filter. Default: 1000. Range: 1 to 10000. Unit: collections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of collections. For many tenants, use one collection and API keys with a filter. Default: 1000. Range: 1 to 10000. Unit: collections. Apply mode: hot. Since 0.1.0. */
   maxCollections?: Input<number>;
   /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. Apply mode: hot. Since 0.1.0. */
   compression?: Input<boolean>;
@@ -1374,7 +1378,7 @@ export interface VectorsEmbeddingArgs {
   caCertificate?: Input<string>;
   /** Maximum number of texts in one request to the endpoint. Default: 32. Range: 1 to 2048. Unit: documents. Apply mode: hot. Since 0.1.0. */
   batchSize?: Input<number>;
-  /** Timeout of one request to the embedding endpoint. Default: "1m". Range: 100ms to 10m. Apply mode: hot. Since 0.1.0. */
+  /** Timeout of one request to the embedding endpoint. A request that gets 429 or 5xx is retried up to four times. Default: "1m". Range: 100ms to 10m. Apply mode: hot. Since 0.1.0. */
   timeout?: Input<string>;
 }
 

@@ -9,6 +9,7 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import { parseSize } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import { acceptConnectionsFirst } from "../http/accept-first.ts";
+import { admitConfinedKeys } from "../http/access/principal-limits.ts";
 import { trackSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerLoadShedding } from "../http/deadlines.ts";
@@ -58,7 +59,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
       formationRoutes(scope, formation);
     },
   ],
-  [requirePrimaryRegion, watchRoutes, keyValueRoutes],
+  [requirePrimaryRegion, admitConfinedKeys, watchRoutes, keyValueRoutes],
   [acceptJsonFromCurl, clusterChangeRoutes, repairRoutes, moduleAdminRoutes],
   [workloadRoutes],
 ];

@@ -42,6 +42,8 @@ declare module "fastify" {
     allowsAnonymous?: (request: Request) => boolean;
     /** The required permission if access level and method do not determine it, such as `search:execute`. */
     permission?: string;
+    /** The route enforces the scope of a confined API key. All other routes reject such a key. */
+    checksScope?: true;
     /** The route applies its own rules to the Origin header, instead of the node's. */
     checksOrigin?: true;
     /** The daily API key quota that the request uses one unit of. The unit is refunded if the request fails. */

@@ -16,6 +16,8 @@ const permission = () =>
     /^(?:\*|[a-z][a-z0-9_-]{0,62}(?::(?:\*|[a-z][a-z0-9_-]{0,62}))?)$/,
     "a permission or role in lower case, for example *, read, data:write or cluster:*",
   );
+const collectionPattern = () =>
+  matching(/^(?:\*|[A-Za-z0-9][A-Za-z0-9._-]{0,62}\*?)$/, "a collection name, or a prefix followed by *");
 const taskType = () =>
   matching(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "a task type: up to 63 letters, digits and . _ : -");
 
@@ -167,7 +169,7 @@ const apiKey = section(
     }),
     keyValuePrefixes: option(z.array(z.string().min(1).max(512)).max(32).default([]), {
       description:
-        "Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed.",
+        "Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter.",
       apply: "hot",
       example: ["billing/"],
     }),
@@ -176,6 +178,19 @@ const apiKey = section(
         "Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed.",
       apply: "hot",
       example: ["team-a/*"],
+    }),
+    // These two have no default, so that a config without them stays valid for older releases.
+    collections: option(z.array(collectionPattern()).min(1).max(256).optional(), {
+      description:
+        "Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store.",
+      apply: "hot",
+      example: ["docs*"],
+    }),
+    filter: option(z.record(z.string(), z.unknown()).optional(), {
+      description:
+        "A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections.",
+      apply: "hot",
+      example: { tenant: "acme" },
     }),
     ipAllowlist: option(z.array(cidr()).max(256).default([]), {
       description: "Networks from which the API key may be used. If empty, all networks are allowed.",

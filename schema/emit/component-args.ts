@@ -75,6 +75,7 @@ function typeText(field: z.core.$ZodType, path: readonly string[], plain: boolea
   if (inner instanceof z.ZodLiteral) return input(inner.def.values.map((value) => JSON.stringify(value)).join(" | "));
   if (inner instanceof z.ZodNumber) return input("number");
   if (inner instanceof z.ZodBoolean) return input("boolean");
+  if (inner instanceof z.ZodUnknown) return "unknown";
   if (inner instanceof z.ZodDiscriminatedUnion)
     return input(inner.def.options.map((branch) => branchText(branch, path, plain)).join(" | "));
   if (inner instanceof z.ZodUnion)

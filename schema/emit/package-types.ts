@@ -89,6 +89,7 @@ export function packageTypes(cluster: z.ZodObject): { args: ObjectSpec; types: R
       return { type: type === "number" ? "integer" : type };
     }
     if (inner instanceof z.ZodNumber || inner instanceof z.ZodBoolean) return { type: typeOf(inner) };
+    if (inner instanceof z.ZodUnknown) return { $ref: "pulumi.json#/Any" };
     if (inner instanceof z.ZodUnion) {
       const branches = inner.def.options.map((branch) => toType(branch, path));
       const [first = {}, ...others] = new Map(branches.map((branch) => [JSON.stringify(branch), branch])).values();

@@ -1,5 +1,6 @@
 /** Validation rules for credentials and roles. */
 import type { SharedConfig } from "../sections.ts";
+import { keyLimitRules } from "./key-limits.ts";
 import { checkUnique, type Rule, violationIf } from "./rule.ts";
 import { tokenRules } from "./tokens.ts";
 
@@ -94,29 +95,7 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
       ),
     counterexample: { security: { api_keys: [{ name: "API Service", permissions: ["admin"] }] } },
   },
-  {
-    id: "key-limits-need-authentication",
-    severity: "warning",
-    description:
-      "Restricting API keys to task types, key prefixes or repositories has an effect only if authentication is enabled.",
-    reads: ["security.apiKeys", "security.auth.enabled"],
-    check: ({ security: { apiKeys, auth } }) =>
-      violationIf(
-        !auth.enabled &&
-          apiKeys.some((key) => key.taskTypes.length + key.keyValuePrefixes.length + key.repositories.length > 0),
-        {
-          path: "security.auth.enabled",
-          message:
-            "task_types, key_value_prefixes and repositories of API keys have no effect: clients can access all data without a key",
-          want: "true",
-        },
-      ),
-    counterexample: {
-      security: {
-        api_keys: [{ key: "T6b1uJ0aVq8Zc3Xe", name: "Builder", permissions: ["worker"], task_types: ["build"] }],
-      },
-    },
-  },
+  ...keyLimitRules,
   {
     id: "roles-exist",
     severity: "error",

@@ -1,5 +1,8 @@
 /** Options that are named after a workload, but that the API of every system reads. */
 import type { NodeConfig } from "../node-config.ts";
+import { compileKeyFilter, type Filter, FilterError } from "./vectors/filter.ts";
+
+type ApiKey = NodeConfig["security"]["apiKeys"][number];
 
 /** Every system serves the key-value API, with the limits in this section. */
 export const keyValueSection = "tasks.key_value";
@@ -17,6 +20,9 @@ export interface AccessScope {
   taskTypes: readonly string[];
   keyValuePrefixes: readonly string[];
   repositories: readonly string[];
+  collections: readonly string[];
+  /** Applies to every document. */
+  filter: Filter | null;
 }
 
 export const defaultScope: AccessScope = {
@@ -25,9 +31,45 @@ export const defaultScope: AccessScope = {
   taskTypes: [],
   keyValuePrefixes: [],
   repositories: [],
+  collections: [],
+  filter: null,
 };
 
-export function getAccessScope(key: NodeConfig["security"]["apiKeys"][number]): AccessScope {
-  const { inference, taskTypes, keyValuePrefixes, repositories } = key;
-  return { models: inference.models, priority: inference.priority, taskTypes, keyValuePrefixes, repositories };
+export function getAccessScope(key: ApiKey): AccessScope {
+  const { inference, taskTypes, keyValuePrefixes, repositories, collections = [] } = key;
+  const filter = key.filter === undefined ? null : compileKeyFilter(key.filter);
+  return {
+    models: inference.models,
+    priority: inference.priority,
+    taskTypes,
+    keyValuePrefixes,
+    repositories,
+    collections,
+    filter,
+  };
 }
+
+/** Whether the credential has only the access that its scope names. The other limits leave open what they do not name. */
+export function isConfined({ collections, filter }: AccessScope): boolean {
+  return collections.length > 0 || filter !== null;
+}
+
+export function findFilterError({ filter }: ApiKey): FilterError | undefined {
+  try {
+    if (filter !== undefined) compileKeyFilter(filter);
+    return undefined;
+  } catch (error) {
+    if (error instanceof FilterError) return error;
+    throw error;
+  }
+}
+
+/** For each system, the option of an API key that limits the workload's data, and what that data is. */
+export const workloadLimits: Readonly<
+  Record<NodeConfig["system"], { path: string; data: string; get: (key: ApiKey) => readonly string[] }>
+> = {
+  coordinator: { path: "taskTypes", data: "tasks", get: (key) => key.taskTypes },
+  ollamamax: { path: "inference.models", data: "models", get: (key) => key.inference.models },
+  grape: { path: "collections", data: "collections", get: (key) => key.collections ?? [] },
+  maif: { path: "repositories", data: "repositories", get: (key) => key.repositories },
+};

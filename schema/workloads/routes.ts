@@ -29,8 +29,8 @@ export interface RouteClass {
     size: (spec: ClusterSpec) => string;
     /** A regular expression for the start of the path: nginx checks Content-Length before it has chosen a class. */
     path: string;
-    /** How a 413 response names the limit. */
-    description: string;
+    /** How a 413 response names the limit. Omitted for the size 0, which means no limit. */
+    description?: string;
   };
 }
 

@@ -103,7 +103,15 @@ export async function prepareVectors(send: Send): Promise<Examples> {
   const documents = ["read", "deleted-1", "deleted-2", "deleted-3"].map(document);
   await send("POST", "/api/v1/documents/batch", { documents });
   for (const name of ["read", "deleted"]) await send("POST", "/api/v1/collections", { name });
+  const header = { format: 1, collection: { dimension: vector.length, distance: "cosine", embedding_model: null } };
+  const file = [header, document("imported"), { end: { documents: 1 } }].map((line) => JSON.stringify(line)).join("\n");
   return {
+    "POST /api/v1/aliases": { body: { aliases: { current: "read" } } },
+    "GET /api/v1/collections/{name}/export": { name: "read" },
+    "PUT /api/v1/collections/{name}/import": { name: "imported", body: file },
+    "POST /api/v1/documents/list": { body: { filter: { id: "read" } } },
+    "POST /api/v1/documents/count": { body: { filter: { id: "read" } } },
+    "POST /api/v1/documents/update": { body: { ids: ["read"], set: { seen: true } } },
     "POST /api/v1/collections": { body: { name: "created", dimension: 3 } },
     "GET /api/v1/collections/{name}": { name: "read" },
     "DELETE /api/v1/collections/{name}": { name: "deleted" },

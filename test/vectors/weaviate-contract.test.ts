@@ -1,15 +1,20 @@
 /** The contract of the API, on three members with Weaviate. */
+import type { TestContext } from "node:test";
 import { testApiContract } from "../../node-runtime/workloads/vectors/testing/api-contract.ts";
 import { testLargeCollection } from "../../node-runtime/workloads/vectors/testing/large-contract.ts";
 import { testAgainstModel } from "../../node-runtime/workloads/vectors/testing/model-contract.ts";
+import { testOperations } from "../../node-runtime/workloads/vectors/testing/operations-contract.ts";
+import { testTenants } from "../../node-runtime/workloads/vectors/testing/tenant-contract.ts";
 import { GrapeCluster } from "./grape-cluster.ts";
 
-async function start(...[t, vectors]: Parameters<Parameters<typeof testApiContract>[0]>) {
-  const cluster = await GrapeCluster.start(t, 3, { vectors });
+async function start(t: TestContext, vectors: object, sections: Record<string, object> = {}) {
+  const cluster = await GrapeCluster.start(t, 3, { vectors, ...sections });
   const [follower = ""] = cluster.running.others(await cluster.running.leader());
   return { client: cluster.client(follower) };
 }
 
 testApiContract(start);
+testOperations(start);
+testTenants(start);
 testAgainstModel(start);
 testLargeCollection(start);

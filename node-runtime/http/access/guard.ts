@@ -1,5 +1,6 @@
 /** Authenticates, authorizes and rate-limits each request. */
 import type { NodeConfig } from "@quorumkit/schema";
+import { isConfined } from "@quorumkit/schema/internal/workloads/limits.ts";
 import type { FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import type { Credentials } from "../../config/credentials.ts";
@@ -200,6 +201,17 @@ export class Guard {
       throw new ApiProblem(
         "forbidden",
         `this request requires the permission ${required}, which ${principal.name} does not have`,
+      );
+    }
+    // The status, metrics and admin routes name collections and count the documents of all tenants.
+    if (
+      principal.scope !== undefined &&
+      isConfined(principal.scope) &&
+      request.routeOptions.config.checksScope !== true
+    ) {
+      throw new ApiProblem(
+        "forbidden",
+        `the API key ${principal.name} has collections or a filter, so it cannot use this route`,
       );
     }
     return principal;

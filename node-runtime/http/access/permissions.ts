@@ -1,10 +1,5 @@
-/** Permissions (`data:write`, `cluster:*`) and the roles that bundle them. */
-import { workloads } from "@quorumkit/schema/internal/workloads.ts";
-
-interface Role {
-  name: string;
-  permissions: readonly string[];
-}
+/** The permissions that requests need. */
+export { grants } from "@quorumkit/schema/internal/permissions.ts";
 
 /**
  * A route's access level. `public` is unrestricted. `anyone` is for the login route: it needs no credential, but
@@ -17,23 +12,4 @@ export function getRequiredPermission(access: Access, method: string, auth: bool
   if (access === "public" || access === "anyone" || (access === "data" && !auth)) return undefined;
   if (access === "admin") return "cluster:admin";
   return method === "GET" || method === "HEAD" ? "data:read" : "data:write";
-}
-
-/** Whether the roles or permissions in `held` include the `required` permission. Roles do not nest. */
-export function grants(held: readonly string[], roles: readonly Role[], required: string): boolean {
-  return held.some((name) => {
-    const role = roles.find((each) => each.name === name);
-    return role === undefined ? covers(name, required) : role.permissions.some((each) => covers(each, required));
-  });
-}
-
-const parentPermissions = new Map(workloads.flatMap(({ permissions = {} }) => Object.entries(permissions)));
-
-/** `*` covers everything, `data:*` every data action, and `read` reading in any area. */
-function covers(permission: string, required: string): boolean {
-  if (permission === "*" || permission === required) return true;
-  const [area, action] = required.split(":");
-  if (permission === `${area}:*` || permission === action) return true;
-  const parent = parentPermissions.get(required);
-  return parent !== undefined && covers(permission, parent);
 }

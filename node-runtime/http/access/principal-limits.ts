@@ -1,5 +1,6 @@
 /** Limits of a credential beyond its permissions. The routes enforce them. */
-import { type AccessScope, defaultScope } from "@quorumkit/schema/internal/workloads/limits.ts";
+import { type AccessScope, defaultScope, isConfined } from "@quorumkit/schema/internal/workloads/limits.ts";
+import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../problem.ts";
 import type { Principal } from "./keyring.ts";
 import type { Quota } from "./quotas.ts";
@@ -27,13 +28,27 @@ export function getPrincipalLimits(principal: Principal): PrincipalLimits {
   return created;
 }
 
+/** Opens the routes of this Fastify scope to confined API keys. Each route must enforce the key's limits. */
+export function admitConfinedKeys(scope: FastifyInstance): void {
+  scope.addHook("onRoute", (route) => {
+    route.config = { ...route.config, checksScope: true };
+  });
+}
+
 /**
  * Restricts a request to the key prefixes of its credential.
  * @param start a key, or the prefix of all requested keys
  * @throws ApiProblem `forbidden`, which names the allowed prefixes
  */
 export function requireKeyAccess(principalLimits: PrincipalLimits | null, start: string): void {
-  if (principalLimits === null || principalLimits.keyValuePrefixes.length === 0) return;
+  if (principalLimits === null) return;
+  if (principalLimits.keyValuePrefixes.length === 0) {
+    if (!isConfined(principalLimits)) return;
+    throw new ApiProblem(
+      "forbidden",
+      "this API key has collections or a filter, so it needs key_value_prefixes to use the key-value store",
+    );
+  }
   if (principalLimits.keyValuePrefixes.some((prefix) => start.startsWith(prefix))) return;
   const allowed = principalLimits.keyValuePrefixes.map((prefix) => JSON.stringify(prefix)).join(" or ");
   throw new ApiProblem("forbidden", `this credential is restricted to keys that start with ${allowed}`);

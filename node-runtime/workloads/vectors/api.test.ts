@@ -13,16 +13,20 @@ import { WriteAdmission } from "./routes/write-admission.ts";
 import { vectorSettings } from "./settings.ts";
 import { testApiContract } from "./testing/api-contract.ts";
 import { VectorClient } from "./testing/client.ts";
+import { testOperations } from "./testing/operations-contract.ts";
+import { testTenants } from "./testing/tenant-contract.ts";
 import type { Collection } from "./types.ts";
 import { describeLaunch } from "./weaviate/environment.ts";
 import { defineClass } from "./weaviate/classes.ts";
 
-async function start(t: TestContext, vectors: object) {
-  const node = await startTestNode(t, { system: "grape", vectors: { dimension: 3, ...vectors } });
+async function start(t: TestContext, vectors: object, sections = {}) {
+  const node = await startTestNode(t, { system: "grape", vectors: { dimension: 3, ...vectors }, ...sections });
   return { client: new VectorClient(node.url) };
 }
 
 testApiContract(start);
+testOperations(start);
+testTenants(start);
 
 test("text is embedded, and a failing endpoint changes nothing and reveals no key", async (t) => {
   const { certFile, keyFile } = await writeTestCertificate(await temporaryDirectory(t));
@@ -55,7 +59,10 @@ test("text is embedded, and a failing endpoint changes nothing and reveals no ke
   });
   assert.deepEqual(
     [failed.status, failed.body["detail"]],
-    [502, "cannot embed text with model m: the endpoint responded with 401: bad Bearer (hidden)"],
+    [
+      502,
+      'body documents[2].content (ID "fail"): cannot embed text with model m: the endpoint responded with 401: bad Bearer (hidden)',
+    ],
   );
   const { body } = await client.send("GET", "collections/default");
   assert.deepEqual([body["documents"], body["dimension"], body["embedding_model"]], [3, 2, "m"]);

@@ -1,10 +1,20 @@
-/** Creates, reads and deletes collections in the store. */
+/** Creates, resolves and deletes collections in the store. */
 import { randomBytes } from "node:crypto";
 import { Mutex } from "../../common/mutex.ts";
 import type { Compare, Consistency } from "../../store/store.ts";
 import type { VectorContext } from "./context.ts";
-import { collectionKey, collectionsPrefix, decodeCollection, droppedPrefix, encodeCollection } from "./layout.ts";
-import { collectionNotFound, invalidBody, vectorProblem } from "./problems.ts";
+import type { IndexedCollection } from "./engine.ts";
+import {
+  aliasesKey,
+  collectionKey,
+  collectionsPrefix,
+  decodeAliases,
+  decodeCollection,
+  droppedPrefix,
+  encodeCollection,
+} from "./layout.ts";
+import { collectionDeleted, collectionExists, collectionNotFound, invalidBody, vectorProblem } from "./problems.ts";
+import { requireName, requireNoFilter, type Scope } from "./scope.ts";
 import type { Collection, Distance } from "./types.ts";
 
 /** The collection of requests that name none. The first valid write creates it. */
@@ -22,6 +32,12 @@ export interface StoredCollection extends Collection {
   readonly exists: Compare;
 }
 
+interface StoredAliases {
+  readonly targets: ReadonlyMap<string, string>;
+  /** True in a transaction only while no alias has changed. */
+  readonly unchanged: Compare;
+}
+
 export class Collections {
   readonly #deps: VectorContext;
   /** Concurrent creations must not exceed the limit together. */
@@ -31,15 +47,65 @@ export class Collections {
     this.#deps = deps;
   }
 
-  async find(name: string, consistency: Consistency = "linearizable"): Promise<StoredCollection | undefined> {
+  /** Follows an alias. Returns undefined only for the default collection, which counts as empty until it is created. */
+  async resolve(scope: Scope, name: string, consistency?: Consistency): Promise<StoredCollection | undefined> {
+    const found = await this.#find(scope, name, consistency);
+    requireUsable(name, found);
+    return found;
+  }
+
+  /** Like {@link resolve}, from the engine's copy, without a read from the store. The caller has passed the read barrier. */
+  async useIndexed<Result>(
+    scope: Scope,
+    name: string,
+    read: (indexed: IndexedCollection | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    const indexed = this.findIndexed(scope, name);
+    requireUsable(name, indexed?.collection);
+    try {
+      return await read(indexed);
+    } catch (error) {
+      // An alias may have been switched, and its previous collection deleted, during the read.
+      if (this.findIndexed(scope, name)?.collection.uid === indexed?.collection.uid) throw error;
+      return this.useIndexed(scope, name, read);
+    }
+  }
+
+  /** Also finds a collection whose import has not finished. */
+  findIndexed(scope: Scope, name: string): IndexedCollection | undefined {
+    const { collections, aliases } = this.#deps.engine;
+    requireName(scope, name);
+    const target = collections.has(name) ? name : (aliases.get(name) ?? name);
+    requireName(scope, name, target);
+    return collections.get(target);
+  }
+
+  async readAliases(consistency: Consistency = "linearizable"): Promise<StoredAliases> {
+    const entry = await this.#deps.store.get(aliasesKey, { consistency });
+    return {
+      targets: decodeAliases(entry?.value),
+      unchanged: { key: aliasesKey, target: "modRevision", operator: "=", value: entry?.modRevision ?? 0 },
+    };
+  }
+
+  /** Neither follows aliases nor checks a scope. */
+  async get(name: string, consistency: Consistency = "linearizable"): Promise<StoredCollection | undefined> {
     const entry = await this.#deps.store.get(collectionKey(name), { consistency });
     return entry === null ? undefined : { ...decodeCollection(entry), exists: createdAt(name, entry.createRevision) };
   }
 
-  /** Returns undefined only for the default collection, which counts as empty until it is created. */
-  async resolve(name: string, consistency?: Consistency): Promise<StoredCollection | undefined> {
-    const found = await this.find(name, consistency);
-    if (found === undefined && name !== defaultCollection) throw collectionNotFound(name);
+  async #find(scope: Scope, name: string, consistency?: Consistency): Promise<StoredCollection | undefined> {
+    requireName(scope, name);
+    let found = await this.get(name, consistency);
+    // The alias may be switched, and its previous collection deleted, between the two reads.
+    for (let missing: string | undefined; found === undefined;) {
+      const target = (await this.readAliases(consistency)).targets.get(name);
+      if (target === undefined) return undefined;
+      if (target === missing) throw collectionNotFound(name);
+      requireName(scope, name, target);
+      found = await this.get(target, consistency);
+      missing = target;
+    }
     return found;
   }
 
@@ -64,42 +130,100 @@ export class Collections {
     };
   }
 
-  /** Returns undefined if the name is taken. */
-  async create(collection: Collection): Promise<StoredCollection | undefined> {
+  /** @throws ApiProblem `collection-exists` if a collection or an alias has the name */
+  async create(scope: Scope, request: CollectionRequest): Promise<StoredCollection> {
+    requireName(scope, request.name);
+    requireNoFilter(scope, "create collections");
+    const created = await this.insert(await this.define(request));
+    if (created === undefined) throw collectionExists(request.name);
+    return created;
+  }
+
+  /** The caller has checked the scope. Returns undefined if the name is taken. */
+  async insert(collection: Collection): Promise<StoredCollection | undefined> {
     const { store, capacity, barrier } = this.#deps;
     const key = collectionKey(collection.name);
-    const { succeeded, revision } = await this.#creation.runExclusive(async () => {
-      const { entries } = await store.range({ prefix: collectionsPrefix, keysOnly: true });
-      if (!entries.some((entry) => entry.key === key)) await capacity.admitCollection(entries.length);
-      return store.txn({
-        compare: [createdAt(collection.name, 0)],
-        then: [{ operation: "put", key, value: encodeCollection(collection) }],
-      });
+    const revision = await this.#creation.runExclusive(async () => {
+      for (;;) {
+        const { targets, unchanged } = await this.readAliases();
+        const { entries } = await store.range({ prefix: collectionsPrefix, keysOnly: true });
+        if (targets.has(collection.name) || entries.some((entry) => entry.key === key)) return undefined;
+        await capacity.admitCollection(entries.length);
+        const result = await store.txn({
+          compare: [noCollection(collection.name), unchanged],
+          then: [{ operation: "put", key, value: encodeCollection(collection) }],
+        });
+        if (result.succeeded) return result.revision;
+      }
     });
-    if (!succeeded) return undefined;
+    if (revision === undefined) return undefined;
     await barrier.acknowledge(revision);
     return { ...collection, exists: createdAt(collection.name, revision) };
   }
 
-  /** The documents become unreachable at once, and are removed in the background. */
-  async delete(name: string): Promise<void> {
-    const { store, barrier } = this.#deps;
-    const collection = await this.find(name);
-    if (collection === undefined) throw collectionNotFound(name);
-    const { succeeded, revision } = await store.txn({
-      compare: [collection.exists],
-      then: [
-        { operation: "delete", key: collectionKey(name) },
-        { operation: "put", key: droppedPrefix + collection.uid, value: "" },
-      ],
+  /** Makes an imported collection usable. The caller must acknowledge the returned revision. */
+  async completeImport({ isImporting: _, exists, ...collection }: StoredCollection): Promise<number> {
+    const { succeeded, revision } = await this.#deps.store.txn({
+      compare: [exists],
+      then: [{ operation: "put", key: collectionKey(collection.name), value: encodeCollection(collection) }],
     });
-    if (!succeeded) throw collectionNotFound(name);
-    await barrier.acknowledge(revision);
+    if (!succeeded) throw collectionDeleted(collection.name);
+    return revision;
+  }
+
+  async delete(scope: Scope, name: string): Promise<void> {
+    requireNoFilter(scope, "delete collections");
+    const collection = await this.#find(scope, name);
+    if (collection === undefined) throw collectionNotFound(name);
+    // If the alias is switched meanwhile, its previous collection must not be deleted.
+    if (collection.name !== name) {
+      throw vectorProblem(
+        "collection-aliased",
+        `${name} is an alias of ${collection.name}; remove it with POST /api/v1/aliases`,
+      );
+    }
+    if (!(await this.drop(collection))) throw collectionNotFound(name);
+  }
+
+  /**
+   * The documents become unreachable at once, and are removed in the background. The caller has checked the scope.
+   * @returns false if the collection is already gone
+   */
+  async drop({ name, uid }: Collection): Promise<boolean> {
+    const { store, barrier } = this.#deps;
+    for (;;) {
+      const [current, { targets, unchanged }] = await Promise.all([this.get(name), this.readAliases()]);
+      if (current?.uid !== uid) return false;
+      if (new Set(targets.values()).has(name)) {
+        throw vectorProblem(
+          "collection-aliased",
+          `an alias points to collection ${name}; switch or remove it first with POST /api/v1/aliases`,
+        );
+      }
+      const { succeeded, revision } = await store.txn({
+        compare: [current.exists, unchanged],
+        then: [
+          { operation: "delete", key: collectionKey(name) },
+          { operation: "put", key: droppedPrefix + uid, value: "" },
+        ],
+      });
+      if (!succeeded) continue;
+      await barrier.acknowledge(revision);
+      return true;
+    }
   }
 }
 
-export function collectionExists(name: string): Error {
-  return vectorProblem("collection-exists", `collection ${JSON.stringify(name)} already exists`);
+/** True in a transaction only while no collection has the name. */
+export function noCollection(name: string): Compare {
+  return createdAt(name, 0);
+}
+
+function requireUsable(name: string, collection: Collection | undefined): void {
+  if (collection === undefined && name !== defaultCollection) throw collectionNotFound(name);
+  if (collection?.isImporting !== true) return;
+  const fix = "if the import was interrupted, delete the collection and import it again";
+  throw vectorProblem("collection-incomplete", `the import of collection ${name} has not finished; ${fix}`);
 }
 
 function createdAt(name: string, revision: number): Compare {

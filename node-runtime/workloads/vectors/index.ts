@@ -6,9 +6,12 @@ import { usesWeaviate } from "@quorumkit/schema/internal/workloads/vectors/engin
 import type { Loop } from "../../common/loop.ts";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
+import { Aliases } from "./aliases.ts";
 import { Capacity } from "./capacity.ts";
 import { startCleanup } from "./cleanup.ts";
 import { Collections } from "./collections.ts";
+import { DocumentStore } from "./document-store.ts";
+import { Editor } from "./editor.ts";
 import { Embedder } from "./embedder.ts";
 import type { VectorEngine } from "./engine.ts";
 import { IndexFollower } from "./index-follower.ts";
@@ -17,9 +20,12 @@ import { documentsPrefix } from "./layout.ts";
 import { createVectorMetrics } from "./metrics.ts";
 import { Monitor } from "./monitor.ts";
 import { ReadBarrier } from "./read-barrier.ts";
+import { Reader } from "./reader.ts";
 import { metricsRoute, vectorRoutes } from "./routes/index.ts";
 import { Searcher } from "./searcher.ts";
 import { vectorSettings } from "./settings.ts";
+import { Exporter } from "./transfer/exporter.ts";
+import { Importer } from "./transfer/importer.ts";
 import { WeaviateEngine } from "./weaviate/engine.ts";
 import { Writer } from "./writer.ts";
 
@@ -36,11 +42,22 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
   const capacity = new Capacity(engine, settings, metrics);
   const embedder = new Embedder(settings, metrics, context.config().network);
   const shared = { store, log, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
-  const collections = new Collections(shared);
-  const writer = new Writer({ ...shared, collections, revisionShift: localStore.revisionShift });
-  const searcher = new Searcher(shared);
+  const base = { ...shared, collections: new Collections(shared), documents: new DocumentStore(shared) };
   const monitor = new Monitor(shared, context.metrics);
   const parser = new WriteParser();
+  const writer = new Writer(base);
+  const services = {
+    settings,
+    parser,
+    writer,
+    collections: base.collections,
+    aliases: new Aliases(base),
+    editor: new Editor({ ...base, revisionShift: localStore.revisionShift }),
+    reader: new Reader({ ...base, monitor }),
+    searcher: new Searcher(base),
+    exporter: new Exporter(base),
+    importer: new Importer({ ...base, writer, parser }),
+  };
   let unsubscribe: (() => void) | undefined;
   return {
     name: "vectors",
@@ -60,7 +77,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
       await engine.stop();
     },
     routes: (app) => {
-      vectorRoutes(app, { ...shared, collections, writer, searcher, monitor, parser });
+      vectorRoutes(app, services);
       if (context.config().monitoring.enabled) metricsRoute(app, context.metrics);
     },
     health: () => Promise.resolve(monitor.health()),

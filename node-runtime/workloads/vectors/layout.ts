@@ -1,6 +1,6 @@
 /**
  * The workload's keys and values in the store (format version 2):
- * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, created_at}`
+ * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, created_at, importing?}`
  * - `vectors/aliases/all`: `{format, aliases: [[ALIAS, COLLECTION]]}`. With one key, a reader never sees a part of a change
  * - `vectors/documents/UID/ID`: `{content | content_zstd, metadata, vector}`; a vector is little-endian float32 in base64.
  *   With Weaviate, the value is later replaced by `@REVISION:DIGEST`. Version 1 is the same without such references
@@ -39,9 +39,17 @@ const storedCollection = z.object({
   distance: z.enum(["cosine", "dot", "l2"]),
   embedding_model: z.string().nullable(),
   created_at: z.string(),
+  importing: z.literal(true).optional(),
 });
 
-export function encodeCollection({ uid, dimension, distance, embeddingModel, createdAt }: Collection): string {
+export function encodeCollection({
+  uid,
+  dimension,
+  distance,
+  embeddingModel,
+  createdAt,
+  isImporting,
+}: Collection): string {
   return JSON.stringify({
     format: 1,
     uid,
@@ -49,6 +57,7 @@ export function encodeCollection({ uid, dimension, distance, embeddingModel, cre
     distance,
     embedding_model: embeddingModel,
     created_at: createdAt,
+    importing: isImporting,
   });
 }
 
@@ -60,7 +69,7 @@ export function decodeCollection({ key, value }: Pick<Entry, "key" | "value">): 
     throw new StoreFormatError(`collection ${name} has a format that this release cannot read; upgrade the node`);
   }
   const { uid, dimension, distance, embedding_model: embeddingModel, created_at: createdAt } = data;
-  return { name, uid, dimension, distance, embeddingModel, createdAt };
+  return { name, uid, dimension, distance, embeddingModel, createdAt, ...(data.importing && { isImporting: true }) };
 }
 
 const storedAliases = z.object({ format: z.literal(1), aliases: z.array(z.tuple([z.string(), z.string()])) });

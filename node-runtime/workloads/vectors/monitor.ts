@@ -52,7 +52,12 @@ export class Monitor {
         this.#deps.log.info({ collection: event.collection }, "rebuilt the graph of a collection");
       }
     }
-    const sorted = collections.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
+    // The index does not update its copy of a definition when an import ends.
+    const current = collections.flatMap((stats) => {
+      const collection = engine.collections.get(stats.collection.name)?.collection;
+      return collection?.uid === stats.collection.uid ? [{ ...stats, collection }] : [];
+    });
+    const sorted = current.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
     this.#collections = sorted;
     this.#diskBytes = diskBytes;
     this.#shortages = await capacity.listShortages().catch(() => this.#shortages);
@@ -151,7 +156,7 @@ export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">) 
     documents,
     vectors,
     size_bytes: storedBytes,
-    status: backlog > 0 ? "indexing" : rebuilding ? "rebuilding" : "ready",
+    status: collection.isImporting ? "importing" : backlog > 0 ? "indexing" : rebuilding ? "rebuilding" : "ready",
   } as const;
 }
 

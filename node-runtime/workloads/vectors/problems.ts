@@ -5,6 +5,8 @@ import { ApiProblem, createProblemFactory } from "../../http/problem.ts";
 export const problemCodes = {
   "collection-not-found": { status: 404, title: "The collection does not exist" },
   "collection-exists": { status: 409, title: "The collection already exists" },
+  "collection-aliased": { status: 409, title: "An alias points to the collection" },
+  "collection-incomplete": { status: 409, title: "The import of the collection has not finished" },
   "embedding-failed": { status: 502, title: "The embedding endpoint failed" },
   "index-unavailable": { status: 503, title: "The search index is unavailable" },
   "insufficient-storage": { status: 507, title: "The node cannot store more" },
@@ -15,6 +17,28 @@ export const vectorProblem = createProblemFactory(problemCodes);
 export function collectionNotFound(name: string): ApiProblem {
   const detail = `collection ${JSON.stringify(name)} does not exist; create it with POST /api/v1/collections`;
   return vectorProblem("collection-not-found", detail);
+}
+
+export function collectionExists(name: string): ApiProblem {
+  return vectorProblem("collection-exists", `a collection or alias named ${JSON.stringify(name)} already exists`);
+}
+
+export function collectionDeleted(name: string): ApiProblem {
+  return vectorProblem("collection-not-found", `collection ${name} was deleted during the request`);
+}
+
+export function documentNotFound(collection: string, id: string): ApiProblem {
+  return new ApiProblem("not-found", `collection ${collection} has no document ${JSON.stringify(id)}`);
+}
+
+/** Returns the same problem with a new detail and further members. */
+export function reviseProblem(problem: ApiProblem, detail: string, members: object = {}): ApiProblem {
+  const { code, title, statusCode: status, headers } = problem;
+  return new ApiProblem({ code, title, status }, detail, {
+    headers,
+    members: { ...problem.members, ...members },
+    cause: problem,
+  });
 }
 
 /** @param field a dotted path in the request body */

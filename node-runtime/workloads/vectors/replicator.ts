@@ -87,7 +87,12 @@ export class Replicator {
       } else if (key.startsWith(collectionsPrefix)) {
         const name = key.slice(collectionsPrefix.length);
         const created = event.type === "put" ? decodeCollection(event.entry) : undefined;
-        if (created !== undefined && created.uid === this.collections.get(name)?.collection.uid) continue;
+        if (created !== undefined && created.uid === this.collections.get(name)?.collection.uid) {
+          // An import has ended.
+          await this.#flush(pending, signal);
+          this.#register(created);
+          continue;
+        }
         await this.#drop(name);
         // A standby that copies the primary's keys may receive the documents before their collection.
         if (created !== undefined) await this.#copy(created, "digest", signal);
@@ -123,10 +128,9 @@ export class Replicator {
     signal: AbortSignal,
     onPage?: (documents: number) => void,
   ): Promise<ReconcileResult> {
-    let indexed = this.collections.get(collection.name);
-    if (indexed === undefined) {
+    if (!this.collections.has(collection.name)) {
       await this.index.call("addCollection", collection);
-      indexed = this.#register(collection);
+      this.#register(collection);
     }
     const prefix = documentKey(collection.uid);
     const result = { checked: 0, repaired: 0 };
@@ -150,15 +154,14 @@ export class Replicator {
       onPage?.(documents.length);
     }
     result.repaired += await comparing;
-    indexed.version = lastVersion += 1;
+    // The index's own copy of the definition may be from before the end of an import.
+    this.#register(collection);
     this.totals = await this.index.call("totals");
     return result;
   }
 
-  #register(collection: Collection): IndexedCollection {
-    const indexed = { collection, version: (lastVersion += 1) };
-    this.collections.set(collection.name, indexed);
-    return indexed;
+  #register(collection: Collection): void {
+    this.collections.set(collection.name, { collection, version: (lastVersion += 1) });
   }
 
   async #drop(name: string): Promise<void> {

@@ -3,22 +3,27 @@ import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import type { JsonParts } from "../../http/send-json.ts";
 import type { VectorContext } from "./context.ts";
-import { defaultCollection } from "./collections.ts";
+import type { Collections } from "./collections.ts";
 import type { SearchRequest } from "./input/search.ts";
 import { checkVector } from "./input/vector.ts";
-import { collectionNotFound, invalidBody, searchTimedOut } from "./problems.ts";
+import { invalidBody, searchTimedOut } from "./problems.ts";
+import { restrictFilter, type Scope } from "./scope.ts";
 import type { VectorSettings } from "./settings.ts";
 import type { Collection, SearchMode } from "./types.ts";
 
 /** The key and the cache's own records. */
 const cacheEntryOverhead = 200;
 
+interface SearcherDeps extends VectorContext {
+  readonly collections: Collections;
+}
+
 export class Searcher {
-  readonly #deps: VectorContext;
+  readonly #deps: SearcherDeps;
   /** Replaced when the config changes, because results depend on it. */
   #cache: { settings: VectorSettings; results: LRUCache<string, JsonParts> | undefined } | undefined;
 
-  constructor(deps: VectorContext) {
+  constructor(deps: SearcherDeps) {
     this.#deps = deps;
   }
 
@@ -26,9 +31,9 @@ export class Searcher {
    * @param body the request body, which identifies the search in the cache
    * @returns the response body
    */
-  async search(name: string, request: SearchRequest, body: Buffer): Promise<JsonParts> {
+  async search(scope: Scope, name: string, request: SearchRequest, body: Buffer): Promise<JsonParts> {
     const startedAt = performance.now();
-    const { engine, barrier, embedder, metrics } = this.#deps;
+    const { collections, engine, barrier, embedder, metrics } = this.#deps;
     const settings = this.#deps.settings();
     const { ef, timeout, maxResults } = settings.search;
     const { offset, limit, view } = request;
@@ -44,43 +49,43 @@ export class Searcher {
     const getSignal = (): AbortSignal => (signal ??= AbortSignal.timeout(Math.max(0, deadline - Date.now())));
     try {
       await barrier.pass(request.consistency, getSignal);
-      const indexed = engine.collections.get(name);
-      if (indexed === undefined && name !== defaultCollection) throw collectionNotFound(name);
-      const mode = chooseMode(request, indexed?.collection);
-      let results: JsonParts = ["[]"];
-      if (indexed !== undefined) {
-        const { collection, version } = indexed;
-        const cache = this.#getCache(settings);
-        const key = cache === undefined ? "" : `${version} ${view.metadataField} ${hash("sha256", body, "base64")}`;
-        const cached = cache?.get(key);
-        if (cached === undefined) {
-          let vector = mode === "keyword" ? null : request.vector;
-          if (vector === null && mode !== "keyword") {
-            [vector = null] = await embedder.embed(collection, [request.text ?? ""], getSignal());
+      return await collections.useIndexed(scope, name, async (indexed) => {
+        const mode = chooseMode(request, indexed?.collection);
+        let results: JsonParts = ["[]"];
+        if (indexed !== undefined) {
+          const { collection, version } = indexed;
+          const cache = this.#getCache(settings);
+          const key = cache === undefined ? "" : `${version} ${view.metadataField} ${identify(scope, body)}`;
+          const cached = cache?.get(key);
+          if (cached === undefined) {
+            let vector = mode === "keyword" ? null : request.vector;
+            if (vector === null && mode !== "keyword") {
+              vector = await embedder.embedQuery(collection, request.text ?? "", getSignal(), deadline);
+            }
+            results = await engine.search({
+              uid: collection.uid,
+              vector,
+              text: mode === "vector" ? null : request.text,
+              match: request.match,
+              filter: restrictFilter(scope, request.filter),
+              offset: offset ?? 0,
+              limit,
+              depth: (offset ?? 0) === 0 ? limit : maxResults,
+              ef: request.ef ?? ef,
+              alpha: request.alpha,
+              view,
+              deadline,
+            });
+            cache?.set(key, results);
+          } else {
+            results = cached;
+            metrics.cacheHits.inc();
           }
-          results = await engine.search({
-            uid: collection.uid,
-            vector,
-            text: mode === "vector" ? null : request.text,
-            match: request.match,
-            filter: request.filter,
-            offset: offset ?? 0,
-            limit,
-            depth: (offset ?? 0) === 0 ? limit : maxResults,
-            ef: request.ef ?? ef,
-            alpha: request.alpha,
-            view,
-            deadline,
-          });
-          cache?.set(key, results);
-        } else {
-          results = cached;
-          metrics.cacheHits.inc();
         }
-      }
-      metrics.searches[mode].inc();
-      metrics.searchDuration.observe((performance.now() - startedAt) / 1000);
-      return [`{"collection":"${name}","mode":"${mode}","results":`, ...results, "}"];
+        metrics.searches[mode].inc();
+        metrics.searchDuration.observe((performance.now() - startedAt) / 1000);
+        return [`{"collection":"${name}","mode":"${mode}","results":`, ...results, "}"];
+      });
     } catch (error) {
       throw signal?.aborted === true ? searchTimedOut() : error;
     }
@@ -100,6 +105,12 @@ export class Searcher {
     }
     return this.#cache.results;
   }
+}
+
+/** Tenants that send the same body must not share results. */
+function identify(scope: Scope, body: Buffer): string {
+  const filter = scope?.filter ?? null;
+  return hash("sha256", body, "base64") + (filter === null ? "" : hash("sha256", JSON.stringify(filter), "base64"));
 }
 
 /**

@@ -13,6 +13,8 @@ export interface Collection {
   /** Null if the node does not embed text for this collection. */
   readonly embeddingModel: string | null;
   readonly createdAt: string;
+  /** Set until an import has stored all documents. Until then, the collection can only be deleted. */
+  readonly isImporting?: true;
 }
 
 /** How a response presents documents. */

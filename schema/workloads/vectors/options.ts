@@ -233,7 +233,8 @@ const embedding = section(
       apply: "hot",
     }),
     timeout: option(duration({ min: "100ms", max: "10m" }).default("1m"), {
-      description: "Timeout of one request to the embedding endpoint.",
+      description:
+        "Timeout of one request to the embedding endpoint. A request that gets 429 or 5xx is retried up to four times.",
       apply: "hot",
     }),
   },
@@ -297,7 +298,7 @@ export const vectors = section(
       apply: "hot",
     }),
     maxCollections: option(z.int().min(1).max(10_000).default(1_000), {
-      description: "Maximum number of collections. For many tenants, use one collection and a metadata filter.",
+      description: "Maximum number of collections. For many tenants, use one collection and API keys with a filter.",
       unit: "collections",
       apply: "hot",
     }),

@@ -1,6 +1,6 @@
 import type { RouteClass, WorkloadRoutes } from "../routes.ts";
 
-const writePath = "/api/v1/(?:documents(?:/batch|/delete)?|vectors)$";
+const writePath = "/api/v1/(?:documents(?:/batch|/delete|/update)?|vectors)$";
 
 const ingest: RouteClass = {
   kind: "write",
@@ -11,14 +11,38 @@ const ingest: RouteClass = {
   maxBody: { size: (spec) => spec.vectors.writes.maxBody, path: writePath, description: "vectors.writes.max_body" },
 };
 
+const importPath = "/api/v1/collections/[^/]+/import$";
+
+const transfer = {
+  pool: "transfers",
+  timeout: (spec) => spec.loadBalancer.timeouts.inference,
+} satisfies Partial<RouteClass>;
+
 export const routes: WorkloadRoutes = {
   table: {
-    classes: { ingest, batch: { ...ingest, pool: "transfers" } },
+    classes: {
+      ingest,
+      batch: { ...ingest, pool: "transfers" },
+      query: { kind: "read", upstream: "any", retry: "idempotent" },
+      export: { ...transfer, kind: "read", upstream: "any", retry: "idempotent", streaming: "response" },
+      import: {
+        ...transfer,
+        kind: "write",
+        upstream: "leader",
+        retry: "never",
+        streaming: "both",
+        // The node enforces its capacity while it reads the body.
+        maxBody: { size: () => "0B", path: importPath },
+      },
+    },
     matches: [
-      { methods: ["POST"], path: "/api/v1/documents/(?:batch|delete)$", class: "batch" },
+      { methods: ["POST"], path: "/api/v1/documents/(?:batch|delete|update)$", class: "batch" },
       { methods: ["POST"], path: writePath, class: "ingest" },
+      { methods: ["POST"], path: "/api/v1/documents/(?:list|count)$", class: "query" },
+      { methods: ["GET"], path: "/api/v1/collections/[^/]+/export$", class: "export" },
+      { methods: ["PUT"], path: importPath, class: "import" },
     ],
   },
-  untimed: ["/api/v1/documents/(batch|delete)"],
+  untimed: ["/api/v1/documents/(batch|delete|update)", "/api/v1/collections/:name/(export|import)"],
   openApiFile: "openapi-grape.json",
 };

@@ -160,11 +160,15 @@ export function describeError(
   return { in: "body", field: path, message, index, id };
 }
 
-export function rejectDocuments(errors: readonly DocumentError[], { kind, count }: ParsedWrite): ApiProblem {
+export function rejectDocuments(
+  errors: readonly DocumentError[],
+  { kind, count }: ParsedWrite,
+  code: "invalid-request" | "forbidden",
+): ApiProblem {
   const described = errors.slice(0, maxErrors).map((error) => describeError(error, kind));
   const first = described.slice(0, 3).map(({ field, message }) => `body ${field}: ${message}`);
   const number = errors.length < maxErrors ? String(errors.length) : `at least ${errors.length}`;
   const hint = errors.length < count ? " (add ?partial=true to write the valid ones)" : "";
   const summary = kind === "batch" ? [`${number} of ${count} documents are invalid, and none was written${hint}`] : [];
-  return new ApiProblem("invalid-request", [...summary, ...first].join("; "), { members: { errors: described } });
+  return new ApiProblem(code, [...summary, ...first].join("; "), { members: { errors: described } });
 }

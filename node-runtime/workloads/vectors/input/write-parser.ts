@@ -51,12 +51,10 @@ export class WriteParser {
     let texts: (Buffer | null)[] = [];
     let bytes = 0;
     const flush = async (): Promise<void> => {
-      const [part, first, isSmall] = [texts, splitter.count - texts.length, bytes <= maxInlineBytes];
+      const [part, first] = [texts, splitter.count - texts.length];
       [texts, bytes] = [[], 0];
       if (errors.length >= maxErrors && options.partial !== true) return;
-      const parsed = isSmall
-        ? parseBatchPart(part, first, options)
-        : await this.#mutex.runExclusive(() => this.#worker.call("parseBatchPart", part, first, options));
+      const parsed = await this.parsePart(part, first, options);
       for (const document of parsed.documents) documents.push(document);
       for (const error of parsed.errors) errors.push(error);
     };
@@ -69,6 +67,13 @@ export class WriteParser {
     }
     await flush();
     return { items: { count: splitter.count, documents, errors }, envelope: splitter.end() };
+  }
+
+  /** See {@link parseBatchPart}. */
+  async parsePart(texts: readonly (Buffer | null)[], first: number, options: ParseOptions): Promise<ParsedItems> {
+    const bytes = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0);
+    if (bytes <= maxInlineBytes) return parseBatchPart(texts, first, options);
+    return this.#mutex.runExclusive(() => this.#worker.call("parseBatchPart", texts, first, options));
   }
 
   close(): Promise<void> {

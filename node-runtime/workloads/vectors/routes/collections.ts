@@ -3,12 +3,9 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
-import { collectionExists } from "../collections.ts";
 import { collectionName, consistencyField } from "../input/fields.ts";
 import { maxDimension } from "../input/vector.ts";
-import { type CollectionDescription, describeCollection } from "../monitor.ts";
-import { collectionNotFound } from "../problems.ts";
-import type { ConsistencyLevel } from "../read-barrier.ts";
+import { describeCollection } from "../monitor.ts";
 import { tags, type VectorRouteDeps } from "./common.ts";
 
 const base = "/api/v1/collections";
@@ -32,23 +29,19 @@ export const collectionResponse = z.object({
   distance,
   embedding_model: z.string().nullable(),
   created_at: z.iso.datetime(),
-  documents: z.int(),
-  vectors: z.int().describe("Documents that have a vector"),
-  size_bytes: z.int().describe("The size of the documents in the store"),
+  documents: z.int().describe("For an API key with a filter, only those that match it"),
+  vectors: z.int().nullable().describe("Documents that have a vector. Null for an API key with a filter"),
+  size_bytes: z.int().nullable().describe("The size of the documents in the store. Null for an API key with a filter"),
   status: z
-    .enum(["ready", "indexing", "rebuilding"])
-    .describe("The status of this node's graph. Searches work in every status"),
+    .enum(["ready", "indexing", "rebuilding", "importing"])
+    .describe("The status of this node's graph. Searches work in every status but `importing`"),
 });
 
 const params = z.object({ name: collectionName });
 const querystring = z.strictObject({ consistency: consistencyField });
 
-export function collectionRoutes(parent: FastifyInstance, { collections, barrier, monitor }: VectorRouteDeps): void {
+export function collectionRoutes(parent: FastifyInstance, { collections, reader }: VectorRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const list = async (consistency: ConsistencyLevel | undefined): Promise<CollectionDescription[]> => {
-    await barrier.pass(consistency);
-    return (await monitor.refresh(true)).map(describeCollection);
-  };
   app.post(
     base,
     {
@@ -59,9 +52,8 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
         response: { 201: collectionResponse, ...problemResponses(400, 409, 502, 503, 507) },
       },
     },
-    async ({ body }, reply) => {
-      const collection = await collections.create(await collections.define(body));
-      if (collection === undefined) throw collectionExists(body.name);
+    async ({ body, holderLimits }, reply) => {
+      const collection = await collections.create(holderLimits, body);
       void reply.code(201).header("location", `${base}/${body.name}`);
       return describeCollection({
         collection,
@@ -83,7 +75,7 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
         response: { 200: z.object({ collections: z.array(collectionResponse) }), ...problemResponses(400, 503) },
       },
     },
-    async ({ query }) => ({ collections: await list(query.consistency) }),
+    async ({ query, holderLimits }) => ({ collections: await reader.listCollections(holderLimits, query.consistency) }),
   );
   app.get(
     `${base}/:name`,
@@ -96,11 +88,7 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
         response: { 200: collectionResponse, ...problemResponses(400, 404, 503) },
       },
     },
-    async ({ params: { name }, query }) => {
-      const found = (await list(query.consistency)).find((collection) => collection.name === name);
-      if (found === undefined) throw collectionNotFound(name);
-      return found;
-    },
+    ({ params: { name }, query, holderLimits }) => reader.getCollection(holderLimits, name, query.consistency),
   );
   app.delete(
     `${base}/:name`,
@@ -108,12 +96,13 @@ export function collectionRoutes(parent: FastifyInstance, { collections, barrier
       schema: {
         tags,
         summary: "Delete a collection and its documents",
+        description: "The status is 409 while an alias points to the collection.",
         params,
-        response: { 200: z.object({ deleted: z.string() }), ...problemResponses(400, 404, 503) },
+        response: { 200: z.object({ deleted: z.string() }), ...problemResponses(400, 404, 409, 503) },
       },
     },
-    async ({ params: { name } }) => {
-      await collections.delete(name);
+    async ({ params: { name }, holderLimits }) => {
+      await collections.delete(holderLimits, name);
       return { deleted: name };
     },
   );

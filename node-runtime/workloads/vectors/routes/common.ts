@@ -2,20 +2,29 @@
 import type { FastifyRequest, FastifySchemaCompiler } from "fastify";
 import { validatorCompiler } from "fastify-type-provider-zod";
 import * as z from "zod";
+import type { Aliases } from "../aliases.ts";
 import type { VectorContext } from "../context.ts";
 import { type Collections, defaultCollection } from "../collections.ts";
+import type { Editor } from "../editor.ts";
 import { collectionField, consistencyField, objectField } from "../input/fields.ts";
 import type { WriteParser } from "../input/write-parser.ts";
-import type { Monitor } from "../monitor.ts";
 import { invalidBody } from "../problems.ts";
+import type { Reader } from "../reader.ts";
 import type { Searcher } from "../searcher.ts";
+import type { Exporter } from "../transfer/exporter.ts";
+import type { Importer } from "../transfer/importer.ts";
 import type { Writer } from "../writer.ts";
 
-export interface VectorRouteDeps extends VectorContext {
-  readonly collections: Collections;
-  readonly writer: Writer;
+/** The routes get no store and no engine, because only the services enforce the limits of API keys. */
+export interface VectorRouteDeps extends Pick<VectorContext, "settings"> {
+  readonly collections: Pick<Collections, "create" | "delete">;
+  readonly aliases: Aliases;
+  readonly writer: Pick<Writer, "upsert">;
+  readonly editor: Editor;
+  readonly reader: Reader;
   readonly searcher: Searcher;
-  readonly monitor: Monitor;
+  readonly exporter: Exporter;
+  readonly importer: Importer;
   readonly parser: WriteParser;
 }
 

@@ -1,23 +1,35 @@
-/** Routes that get and list documents. */
+/** Routes that get, list and count documents. */
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { ApiProblem, problemResponses } from "../../../http/problem.ts";
-import { sendJson, sendJsonParts } from "../../../http/send-json.ts";
+import { problemResponses } from "../../../http/problem.ts";
+import { type JsonParts, sendJson, sendJsonParts } from "../../../http/send-json.ts";
 import { defaultCollection } from "../collections.ts";
-import { documentId } from "../input/fields.ts";
+import { documentId, objectField, parseFields, parseJsonBody } from "../input/fields.ts";
 import { parseFilter } from "../input/filter.ts";
-import { decodeDocument, documentKey } from "../layout.ts";
-import { collectionNotFound } from "../problems.ts";
-import { allowsStale } from "../read-barrier.ts";
+import { documentNotFound } from "../problems.ts";
+import type { Reader } from "../reader.ts";
 import { renderDocument } from "../render.ts";
-import { documentResponses, flag, readQuery, tags, type VectorRouteDeps } from "./common.ts";
+import type { Scope } from "../scope.ts";
+import type { Filter } from "../types.ts";
+import {
+  chooseCollection,
+  documentResponses,
+  flag,
+  getRawBody,
+  readQuery,
+  skipBodyValidation,
+  tags,
+  type VectorRouteDeps,
+} from "./common.ts";
+
+const cursor = z.base64url().max(1_024).describe("`next_cursor` of the previous page").optional();
 
 const listQuery = readQuery.extend({
   include_vector: flag,
   limit: z.coerce.number().int().min(1).max(1_000).default(100),
-  cursor: z.base64url().max(1_024).describe("`next_cursor` of the previous page").optional(),
+  cursor,
   filter: z
     .string()
     .refine((text) => parseJson(text) !== undefined, "must be JSON")
@@ -25,13 +37,33 @@ const listQuery = readQuery.extend({
     .optional(),
 });
 
-export function documentNotFound(collection: string, id: string): ApiProblem {
-  return new ApiProblem("not-found", `collection ${collection} has no document ${JSON.stringify(id)}`);
+const countBody = readQuery.extend({ filter: objectField.optional() });
+
+const listBody = countBody.extend({
+  include_vector: z.boolean().default(false),
+  limit: z.int().min(1).max(1_000).default(100),
+  cursor,
+});
+
+const problems = problemResponses(400, 404, 409, 503);
+const listResponse = z.object({ documents: z.array(documentResponses.metadata), next_cursor: z.string().nullable() });
+
+async function listPage(
+  reader: Reader,
+  scope: Scope,
+  request: Omit<z.output<typeof listBody>, "filter">,
+  filter: Filter | null,
+): Promise<JsonParts> {
+  const { collection = defaultCollection, limit, consistency } = request;
+  const after = Buffer.from(request.cursor ?? "", "base64url").toString();
+  const view = { includeVector: request.include_vector, metadataField: "metadata" } as const;
+  const { documents, last } = await reader.list(scope, collection, { filter, after, limit }, view, consistency);
+  const next = last === null ? null : Buffer.from(last).toString("base64url");
+  return ['{"documents":', ...documents, `,"next_cursor":${JSON.stringify(next)}}`];
 }
 
-export function readRoutes(parent: FastifyInstance, deps: VectorRouteDeps): void {
+export function readRoutes(parent: FastifyInstance, { reader }: VectorRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { store, settings, collections, barrier, engine } = deps;
   for (const [path, metadataField] of [
     ["documents", "metadata"],
     ["vectors", "payload"],
@@ -44,18 +76,14 @@ export function readRoutes(parent: FastifyInstance, deps: VectorRouteDeps): void
           summary: path === "documents" ? "Get a document" : "Get a document with its vector",
           params: z.object({ id: documentId }),
           querystring: readQuery.extend({ include_vector: flag.unwrap().default(path === "vectors") }),
-          response: { 200: documentResponses[metadataField], ...problemResponses(400, 404, 503) },
+          response: { 200: documentResponses[metadataField], ...problems },
         },
       },
-      async ({ params: { id }, query }, reply) => {
+      async ({ params: { id }, query, holderLimits }, reply) => {
         const name = query.collection ?? defaultCollection;
-        const consistency = allowsStale(query.consistency, settings()) ? "stale" : "linearizable";
-        const collection = await collections.resolve(name, consistency);
-        const entry =
-          collection === undefined ? null : await store.get(documentKey(collection.uid, id), { consistency });
-        if (entry === null) throw documentNotFound(name, id);
-        const view = { includeVector: query.include_vector, metadataField };
-        return sendJson(reply, renderDocument(id, decodeDocument(entry.value), view));
+        const document = await reader.get(holderLimits, name, id, query.consistency);
+        if (document === undefined) throw documentNotFound(name, id);
+        return sendJson(reply, renderDocument(id, document, { includeVector: query.include_vector, metadataField }));
       },
     );
   }
@@ -66,25 +94,59 @@ export function readRoutes(parent: FastifyInstance, deps: VectorRouteDeps): void
         tags,
         summary: "List documents in the order of their IDs",
         querystring: listQuery,
-        response: {
-          200: z.object({ documents: z.array(documentResponses.metadata), next_cursor: z.string().nullable() }),
-          ...problemResponses(400, 404, 503),
-        },
+        response: { 200: listResponse, ...problems },
       },
     },
-    async ({ query }, reply) => {
-      const { collection: name = defaultCollection, limit, cursor = "" } = query;
+    async ({ query, holderLimits }, reply) => {
       const filter = parseFilter(parseJson(query.filter ?? "null"), "query");
-      const deadline = Date.now() + settings().requestTimeout;
-      await barrier.pass(query.consistency);
-      const uid = engine.collections.get(name)?.collection.uid;
-      if (uid === undefined && name !== defaultCollection) throw collectionNotFound(name);
-      if (uid === undefined) return sendJson(reply, { documents: [], next_cursor: null });
-      const after = Buffer.from(cursor, "base64url").toString();
-      const view = { includeVector: query.include_vector, metadataField: "metadata" } as const;
-      const { documents, last } = await engine.list({ uid, filter, after, limit, deadline }, view);
-      const next = last === null ? null : Buffer.from(last).toString("base64url");
-      return sendJsonParts(reply, ['{"documents":', ...documents, `,"next_cursor":${JSON.stringify(next)}}`]);
+      return sendJsonParts(reply, await listPage(reader, holderLimits, query, filter));
+    },
+  );
+}
+
+/** These routes take the filter in the body, because a URL is too short for a long list of values. */
+export function queryRoutes(parent: FastifyInstance, { reader }: VectorRouteDeps): void {
+  const app = parent.withTypeProvider<ZodTypeProvider>();
+  const options = { config: { permission: "data:read", audited: false }, validatorCompiler: skipBodyValidation };
+  app.post(
+    "/api/v1/documents/list",
+    {
+      ...options,
+      schema: {
+        tags,
+        summary: "List documents, with the filter in the body",
+        querystring: readQuery,
+        body: listBody,
+        response: { 200: listResponse, ...problems },
+      },
+    },
+    async (request, reply) => {
+      const body = parseFields(listBody, parseJsonBody(getRawBody(request)));
+      const collection = chooseCollection(body.collection, request.query.collection);
+      const page = { ...request.query, ...body, collection };
+      return sendJsonParts(reply, await listPage(reader, request.holderLimits, page, parseFilter(body.filter, "body")));
+    },
+  );
+  app.post(
+    "/api/v1/documents/count",
+    {
+      ...options,
+      schema: {
+        tags,
+        summary: "Count the documents that match a filter",
+        querystring: readQuery,
+        body: countBody,
+        response: { 200: z.object({ collection: z.string(), count: z.int() }), ...problems },
+      },
+    },
+    async (request) => {
+      const body = parseFields(countBody, parseJsonBody(getRawBody(request)));
+      const collection = chooseCollection(body.collection, request.query.collection);
+      const level = body.consistency ?? request.query.consistency;
+      return {
+        collection,
+        count: await reader.count(request.holderLimits, collection, parseFilter(body.filter, "body"), level),
+      };
     },
   );
 }

@@ -40,7 +40,7 @@ export function searchRoutes(parent: FastifyInstance, { searcher }: common.Vecto
         const body = common.getRawBody(request);
         const search = parseSearch(body, metadataField, request.query.consistency);
         const name = common.chooseCollection(search.collection, request.query.collection);
-        return sendJsonParts(reply, await searcher.search(name, search, body));
+        return sendJsonParts(reply, await searcher.search(request.holderLimits, name, search, body));
       },
     );
   }

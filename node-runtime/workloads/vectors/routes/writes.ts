@@ -1,4 +1,4 @@
-/** Routes that write and delete documents. */
+/** Routes that write, update and delete documents. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
@@ -9,12 +9,18 @@ import { maxDocumentBytes } from "../input/batch-splitter.ts";
 import { defaultCollection } from "../collections.ts";
 import { describeError, writeBodies, type WriteKind } from "../input/documents.ts";
 import * as fields from "../input/fields.ts";
-import { parseFilter } from "../input/filter.ts";
-import { invalidBody } from "../problems.ts";
-import type { WriteResult } from "../writer.ts";
+import {
+  deleteBody,
+  deleteEnvelope,
+  parseSelection,
+  parseUpdate,
+  updateBody,
+  updateEnvelope,
+} from "../input/selection.ts";
+import { documentNotFound } from "../problems.ts";
+import type { WriteResult } from "../batch.ts";
 import { WriteBodies } from "./write-bodies.ts";
 import * as common from "./common.ts";
-import { documentNotFound } from "./reads.ts";
 import { WriteAdmission } from "./write-admission.ts";
 
 const { tags, collectionQuery, skipBodyValidation: validatorCompiler } = common;
@@ -28,21 +34,13 @@ const batchResponse = z.object({
   ),
 });
 
-const deleteBody = z.strictObject({
-  collection: fields.collectionField,
-  ids: z.array(fields.documentId).optional(),
-  filter: fields.objectField.optional(),
-});
-
-/** The IDs are checked one at a time, so that the first error ends the work. */
-const deleteEnvelope = deleteBody.extend({
-  ids: z.custom<string[]>(Array.isArray, "must be an array of IDs").optional(),
-});
-
 const deleteResponse = z.object({ collection: z.string(), deleted: z.int() });
 const writeProblems = problemResponses(400, 404, 409, 413, 429, 502, 503, 507);
 
-export function writeRoutes(parent: FastifyInstance, { settings, parser, writer }: common.VectorRouteDeps): void {
+export function writeRoutes(
+  parent: FastifyInstance,
+  { settings, parser, writer, editor }: common.VectorRouteDeps,
+): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const admission = new WriteAdmission(settings);
   const bodies = new WriteBodies({ settings, parser });
@@ -64,7 +62,7 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
       quota: request.holderLimits?.documents,
       signal: createClientSignal(reply),
     };
-    return { collection, ...(await writer.upsert(collection, parsed, options)) };
+    return { collection, ...(await writer.upsert(request.holderLimits, collection, parsed, options)) };
   };
 
   for (const kind of ["document", "vector"] as const) {
@@ -95,13 +93,13 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
           summary: "Delete a document",
           params: z.object({ id: fields.documentId }),
           querystring: collectionQuery,
-          response: { 200: deleteResponse, ...problemResponses(400, 404, 503) },
+          response: { 200: deleteResponse, ...problemResponses(400, 404, 409, 503) },
         },
       },
-      async (request) => {
+      async (request, reply) => {
         const [{ id }, { collection = defaultCollection }] = [request.params, request.query];
         request.deletion = { collection, ids: [id] };
-        const deleted = await writer.deleteIds(collection, [id]);
+        const deleted = await editor.delete(request.holderLimits, collection, { ids: [id] }, createClientSignal(reply));
         if (deleted === 0) throw documentNotFound(collection, id);
         return { collection, deleted };
       },
@@ -142,29 +140,48 @@ export function writeRoutes(parent: FastifyInstance, { settings, parser, writer 
         description: "The deletion is not atomic. After an error, repeat the request.",
         querystring: collectionQuery,
         body: deleteBody,
-        response: { 200: deleteResponse, ...problemResponses(400, 404, 413, 503) },
+        response: { 200: deleteResponse, ...problemResponses(400, 404, 409, 413, 503) },
       },
     },
     async (request, reply) => {
-      const { ids, ...body } = fields.parseFields(deleteEnvelope, fields.parseJsonBody(common.getRawBody(request)));
+      const body = fields.parseFields(deleteEnvelope, fields.parseJsonBody(common.getRawBody(request)));
       const collection = common.chooseCollection(body.collection, request.query.collection);
-      for (const [at, id] of ids?.entries() ?? []) {
-        const [fault] = fields.documentId.safeParse(id).error?.issues ?? [];
-        if (fault !== undefined) throw invalidBody(`ids[${at}]`, fault.message);
-      }
-      if (ids !== undefined && body.filter !== undefined)
-        throw invalidBody("", "must have either ids or filter, not both");
-      const filter = parseFilter(body.filter, "body");
-      request.deletion = { collection, ids, filter: body.filter };
-      const signal = createClientSignal(reply);
-      if (ids !== undefined) return { collection, deleted: await writer.deleteIds(collection, ids, signal) };
-      if (filter === null) {
-        throw invalidBody(
-          "filter",
-          "must have a condition if there are no ids; to delete everything, delete the collection",
-        );
-      }
-      return { collection, deleted: await writer.deleteMatching(collection, filter, signal) };
+      const selection = parseSelection(body, "to delete everything, delete the collection");
+      request.deletion = { collection, ids: body.ids, filter: body.filter };
+      return {
+        collection,
+        deleted: await editor.delete(request.holderLimits, collection, selection, createClientSignal(reply)),
+      };
+    },
+  );
+  app.post(
+    "/api/v1/documents/update",
+    {
+      config: { untimed: true },
+      validatorCompiler,
+      schema: {
+        tags,
+        summary: "Update the metadata of documents by ID or by filter",
+        description:
+          "Content and vectors are kept, and unknown IDs are skipped. Each document changes atomically, but the request is not atomic. After an error, repeat it.",
+        querystring: collectionQuery,
+        body: updateBody,
+        response: {
+          200: z.object({ collection: z.string(), updated: z.int() }),
+          ...problemResponses(400, 404, 409, 413, 429, 503, 507),
+        },
+      },
+    },
+    async (request, reply) => {
+      const body = fields.parseFields(updateEnvelope, fields.parseJsonBody(common.getRawBody(request)));
+      const collection = common.chooseCollection(body.collection, request.query.collection);
+      const selection = parseSelection(body, 'to update everything, use {"unused": {"$exists": false}}');
+      const { holderLimits } = request;
+      const options = { quota: holderLimits?.documents, signal: createClientSignal(reply) };
+      return {
+        collection,
+        updated: await editor.update(holderLimits, collection, selection, parseUpdate(body), options),
+      };
     },
   );
 }

@@ -20,6 +20,30 @@ export class VectorClient {
     this.#headers = apiKey === undefined ? {} : { "x-api-key": apiKey };
   }
 
+  withKey(apiKey: string): VectorClient {
+    return new VectorClient(this.#url, apiKey);
+  }
+
+  async export(collection: string): Promise<string> {
+    const response = await fetch(`${this.#url}/api/v1/collections/${collection}/export`, { headers: this.#headers });
+    assert.equal(response.status, 200);
+    return response.text();
+  }
+
+  async import(collection: string, body: string | AsyncIterable<Uint8Array>): Promise<TestResponse> {
+    const request = { method: "PUT", headers: this.#headers, body, duplex: "half" } as const;
+    const response = await fetch(`${this.#url}/api/v1/collections/${collection}/import`, request);
+    return {
+      status: response.status,
+      headers: response.headers,
+      body: (await response.json()) as TestResponse["body"],
+    };
+  }
+
+  async listIds(body: object): Promise<string[]> {
+    return ((await this.post("documents/list", body))["documents"] as Result[]).map(({ id }) => id);
+  }
+
   /** @param path below `/api/v1/` */
   send(method: string, path: string, body?: unknown): Promise<TestResponse> {
     return call(this.#url, `/api/v1/${path}`, { method, body, headers: this.#headers });
@@ -39,6 +63,11 @@ export class VectorClient {
   async searchIds(body: object): Promise<string[]> {
     return (await this.search(body)).map(({ id }) => id);
   }
+}
+
+export function assertProblem({ body }: TestResponse, code: string, detail = /./): void {
+  assert.equal(body["code"], code, JSON.stringify(body));
+  assert.match(String(body["detail"]), detail);
 }
 
 export function seededVector(seed: number, dimension: number): number[] {

@@ -1,0 +1,166 @@
+/** Reads and commits the documents of a collection in the store, in transactions of a bounded size. */
+import { ApiProblem } from "../../http/problem.ts";
+import { parseReference } from "../../store/offloaded-store.ts";
+import type { Compare, Operation, TxnResult } from "../../store/store.ts";
+import type { StoredCollection } from "./collections.ts";
+import type { VectorContext } from "./context.ts";
+import { collectionKey, decodeDocument, documentKey } from "./layout.ts";
+import { collectionDeleted } from "./problems.ts";
+import type { Collection, Filter } from "./types.ts";
+
+export type CurrentDocument = ReturnType<typeof decodeDocument>;
+
+export interface Change {
+  readonly id: string;
+  /** Null deletes the document. */
+  readonly value: string | null;
+  /** The revision that the document must still have, or 0 if it must not exist. */
+  readonly revision?: number;
+}
+
+export interface Commit {
+  readonly ids: readonly string[];
+  readonly result: TxnResult;
+}
+
+/** Returns a document's new value, null to delete it, or undefined to leave it. It is called again after a conflict. */
+export type Plan = (id: string, current: CurrentDocument | null) => string | null | undefined;
+
+/** Below the limits of both stores, and of the replication to standbys. */
+const maxTransactionBytes = 1024 * 1024;
+
+/** A document can have 1 MiB. */
+const documentsPerRead = 25;
+
+const maxConflicts = 100;
+
+export class DocumentStore {
+  readonly #deps: VectorContext;
+
+  constructor(deps: VectorContext) {
+    this.#deps = deps;
+  }
+
+  async *read(
+    { uid }: Collection,
+    ids: readonly string[],
+  ): AsyncGenerator<{ id: string; revision: number; document: CurrentDocument | null }, void> {
+    const { store } = this.#deps;
+    for (const part of slice(ids, documentsPerRead)) {
+      const { results } = await store.txn({
+        then: part.map((id) => ({ operation: "get", key: documentKey(uid, id) })),
+      });
+      const entries = await Promise.all(
+        results.map(async (result) => {
+          const entry = result.operation === "get" ? result.entry : null;
+          // A transaction does not resolve offloaded values.
+          return entry === null || parseReference(entry.value) === undefined ? entry : store.get(entry.key);
+        }),
+      );
+      for (const [at, id] of part.entries()) {
+        const entry = entries[at] ?? null;
+        yield { id, revision: entry?.modRevision ?? 0, document: entry && decodeDocument(entry.value) };
+      }
+    }
+  }
+
+  /** Yields pages of the IDs that match in the search index. The documents may have changed when they are read. */
+  async *listIds({ uid }: Collection, filter: Filter | null, signal: AbortSignal): AsyncGenerator<string[], void> {
+    const { barrier, engine, settings } = this.#deps;
+    await barrier.pass("quorum", () => signal);
+    for (let after: string | undefined = ""; after !== undefined;) {
+      signal.throwIfAborted();
+      const query = { uid, filter, after, limit: 10_000, deadline: Date.now() + settings().requestTimeout };
+      const ids: string[] = (await engine.listRevisions(query)).map(({ id }) => id);
+      yield ids;
+      after = ids.at(-1);
+    }
+  }
+
+  /** Commits changes whatever the documents are now. */
+  async *write(
+    collection: StoredCollection,
+    changes: Iterable<Change>,
+    signal?: AbortSignal,
+  ): AsyncGenerator<Commit, void> {
+    for (const chunk of this.#split(collection, changes)) {
+      signal?.throwIfAborted();
+      const result = await this.#commit(collection, chunk);
+      if (!result.succeeded) throw collectionDeleted(collection.name);
+      yield { ids: chunk.map(({ id }) => id), result };
+    }
+  }
+
+  /** Changes documents with compare-and-swap, so that no concurrent write is lost or overlooked. */
+  async *rewrite(
+    collection: StoredCollection,
+    ids: readonly string[],
+    plan: Plan,
+    signal?: AbortSignal,
+    conflicts = 0,
+  ): AsyncGenerator<Commit, void> {
+    for (const part of slice(ids, this.#deps.settings().writes.transactionSize)) {
+      const changes: Change[] = [];
+      for await (const { id, revision, document } of this.read(collection, part)) {
+        const value = plan(id, document);
+        if (value !== undefined) changes.push({ id, value, revision });
+      }
+      for (const chunk of this.#split(collection, changes)) {
+        signal?.throwIfAborted();
+        const result = await this.#commit(collection, chunk);
+        const chunkIds = chunk.map(({ id }) => id);
+        if (result.succeeded) {
+          yield { ids: chunkIds, result };
+          continue;
+        }
+        await this.requireExists(collection);
+        if (conflicts === maxConflicts) {
+          throw new ApiProblem(
+            "conflict",
+            `other requests keep changing document ${JSON.stringify(chunkIds[0])}; try again`,
+          );
+        }
+        // Halving isolates a document that changes often.
+        for (const half of slice(chunkIds, Math.ceil(chunkIds.length / 2))) {
+          yield* this.rewrite(collection, half, plan, signal, conflicts + 1);
+        }
+      }
+    }
+  }
+
+  /** @throws ApiProblem if the collection was deleted, because reads may then have missed documents */
+  async requireExists({ name, exists }: StoredCollection): Promise<void> {
+    const entry = await this.#deps.store.get(collectionKey(name));
+    if (entry?.createRevision !== exists.value) throw collectionDeleted(name);
+  }
+
+  #commit({ uid, exists }: StoredCollection, changes: readonly Change[]): Promise<TxnResult> {
+    const compare: Compare[] = [exists];
+    const then = changes.map(({ id, value, revision }): Operation => {
+      const key = documentKey(uid, id);
+      if (revision !== undefined) compare.push({ key, target: "modRevision", operator: "=", value: revision });
+      return value === null ? { operation: "delete", key } : { operation: "put", key, value };
+    });
+    return this.#deps.store.txn({ compare, then });
+  }
+
+  *#split({ uid }: Collection, changes: Iterable<Change>): Generator<Change[]> {
+    const { transactionSize } = this.#deps.settings().writes;
+    let chunk: Change[] = [];
+    let bytes = 0;
+    for (const change of changes) {
+      const size = Buffer.byteLength(documentKey(uid, change.id)) + Buffer.byteLength(change.value ?? "");
+      if (chunk.length === transactionSize || (chunk.length > 0 && bytes + size > maxTransactionBytes)) {
+        yield chunk;
+        [chunk, bytes] = [[], 0];
+      }
+      chunk.push(change);
+      bytes += size;
+    }
+    if (chunk.length > 0) yield chunk;
+  }
+}
+
+export function* slice<Item>(items: readonly Item[], size: number): Generator<Item[]> {
+  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}

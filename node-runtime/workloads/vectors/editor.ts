@@ -1,0 +1,219 @@
+/** Updates the metadata of existing documents, and deletes documents. */
+import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
+import { ApiProblem } from "../../http/problem.ts";
+import type { Compare, Operation, TxnResult } from "../../store/store.ts";
+import type { StoredCollection } from "./collections.ts";
+import { type CurrentDocument, type Plan, slice } from "./document-store.ts";
+import { parseMetadata } from "./input/metadata.ts";
+import type { MetadataUpdate, Selection } from "./input/selection.ts";
+import { documentKey, encodeDocument } from "./layout.ts";
+import { matchesFilter } from "./match-filter.ts";
+import { invalidBody } from "./problems.ts";
+import { hasFilter, mayRead, mayWrite, outsideFilter, restrictFilter, type Scope } from "./scope.ts";
+import type { Collection, Filter } from "./types.ts";
+import { explainFailure, type WriterDeps } from "./writer.ts";
+
+interface EditorDeps extends WriterDeps {
+  /** Converts the revisions in the index to those of `store`. */
+  readonly revisionShift: () => number;
+}
+
+/** A change of the selected documents, based on their current values in the store. */
+interface Edit {
+  readonly collection: StoredCollection;
+  /** Pages of IDs. */
+  readonly list: () => AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+  readonly plan: Plan;
+  readonly signal: AbortSignal;
+}
+
+const maxDeletePasses = 3;
+
+export class Editor {
+  readonly #deps: EditorDeps;
+
+  constructor(deps: EditorDeps) {
+    this.#deps = deps;
+  }
+
+  /** @returns the number of documents that were updated. Unknown IDs are skipped */
+  async update(
+    scope: Scope,
+    name: string,
+    selection: Selection,
+    update: MetadataUpdate,
+    { quota, signal }: { quota: Quota | undefined; signal: AbortSignal },
+  ): Promise<number> {
+    const { collections, documents, capacity, engine, barrier, metrics, quotas, now } = this.#deps;
+    const collection = await collections.resolve(scope, name);
+    if (collection === undefined) return 0;
+    engine.requireWritable?.(collection.uid);
+    const edit = this.#prepare(scope, collection, selection, signal, (id, document) =>
+      encodeDocument({ ...document, metadata: applyUpdate(scope, id, document, update) }),
+    );
+    const expected = await this.#dryRun(edit);
+    if (expected === 0) return 0;
+    const shortage = (await capacity.listShortages()).find(({ reason }) => reason === "disk");
+    if (shortage !== undefined) throw capacity.reject(shortage);
+    const takenAt = now();
+    if (quota !== undefined && !(await quotas.take(quota, expected)))
+      throw quotaExceeded(quota, quotas.resetsAt(), now());
+    let updated = 0;
+    try {
+      for await (const page of edit.list()) {
+        for await (const { ids, result } of documents.rewrite(collection, page, edit.plan, signal)) {
+          updated += ids.length;
+          metrics.written.inc(ids.length);
+          await barrier.acknowledge(result.revision);
+          engine.requireAccepted?.(collection.uid, ids);
+        }
+      }
+      return updated;
+    } catch (error) {
+      throw explainFailure(
+        capacity,
+        error,
+        updated,
+        `${updated} documents were updated, and it is safe to repeat the request`,
+      );
+    } finally {
+      if (quota !== undefined) quotas.refund(quota, takenAt, Math.max(0, expected - updated));
+    }
+  }
+
+  /** @returns the number of documents that existed */
+  async delete(scope: Scope, name: string, selection: Selection, signal: AbortSignal): Promise<number> {
+    const { collections, documents } = this.#deps;
+    const collection = await collections.resolve(scope, name);
+    if (collection === undefined) return 0;
+    let deleted = 0;
+    if (hasFilter(scope)) {
+      const edit = this.#prepare(scope, collection, selection, signal, () => null);
+      await this.#dryRun(edit);
+      for await (const page of edit.list()) {
+        for await (const { result } of documents.rewrite(collection, page, edit.plan, signal)) {
+          deleted += await this.#countDeleted(result);
+        }
+      }
+    } else if ("ids" in selection) {
+      const changes = Array.from(new Set(selection.ids), (id) => ({ id, value: null }));
+      for await (const { result } of documents.write(collection, changes, signal))
+        deleted += await this.#countDeleted(result);
+    } else {
+      deleted = await this.#deleteMatching(collection, selection.filter, signal);
+    }
+    return deleted;
+  }
+
+  #prepare(
+    scope: Scope,
+    collection: StoredCollection,
+    selection: Selection,
+    signal: AbortSignal,
+    change: (id: string, document: CurrentDocument) => string | null,
+  ): Edit {
+    const filter = "filter" in selection ? selection.filter : null;
+    return {
+      collection,
+      signal,
+      list: () =>
+        "ids" in selection
+          ? [[...new Set(selection.ids)]]
+          : this.#deps.documents.listIds(collection, restrictFilter(scope, filter), signal),
+      plan: (id, document) => {
+        if (document === null || !mayRead(scope, document.fields) || !matchesFilter(filter, document.fields, "some"))
+          return undefined;
+        if (mayWrite(scope, document.fields)) return change(id, document);
+        const cause = "has values outside the filter of this API key, so the key can only read it";
+        throw new ApiProblem("forbidden", `document ${JSON.stringify(id)} ${cause}`);
+      },
+    };
+  }
+
+  /**
+   * Finds an error in any document before the first one is changed.
+   * @returns the number of changes
+   */
+  async #dryRun({ collection, list, plan, signal }: Edit): Promise<number> {
+    let changes = 0;
+    for await (const page of list()) {
+      for await (const { id, document } of this.#deps.documents.read(collection, page)) {
+        signal.throwIfAborted();
+        if (plan(id, document) !== undefined) changes += 1;
+      }
+    }
+    return changes;
+  }
+
+  /** Reads no document. One that is rewritten during a pass may no longer match, so it is left to the next pass. */
+  async #deleteMatching(collection: Collection, filter: Filter, signal: AbortSignal): Promise<number> {
+    let total = 0;
+    for (let pass = 0; pass < maxDeletePasses; pass += 1) {
+      const { matched, deleted } = await this.#deletePass(collection, filter, signal);
+      total += deleted;
+      if (deleted === matched) break;
+    }
+    return total;
+  }
+
+  async #deletePass(
+    { uid }: Collection,
+    filter: Filter,
+    signal: AbortSignal,
+  ): Promise<{ matched: number; deleted: number }> {
+    const { barrier, engine, revisionShift } = this.#deps;
+    await barrier.pass("quorum", () => signal);
+    let [matched, deleted] = [0, 0];
+    for (let after: string | undefined = ""; after !== undefined;) {
+      const query = { uid, filter, after, limit: 10_000, deadline: Date.now() + this.#deps.settings().requestTimeout };
+      const matches: { id: string; revision: number }[] = await engine.listRevisions(query);
+      for (const chunk of slice(matches, this.#deps.settings().writes.transactionSize)) {
+        signal.throwIfAborted();
+        deleted += await this.#deleteUnchanged(
+          chunk.map(({ id, revision }) => ({ key: documentKey(uid, id), revision: revision + revisionShift() })),
+        );
+      }
+      matched += matches.length;
+      after = matches.at(-1)?.id;
+    }
+    return { matched, deleted };
+  }
+
+  async #deleteUnchanged(documents: readonly { key: string; revision: number }[]): Promise<number> {
+    const result = await this.#deps.store.txn({
+      compare: documents.map(({ key, revision }): Compare => ({
+        key,
+        target: "modRevision",
+        operator: "=",
+        value: revision,
+      })),
+      then: documents.map(({ key }): Operation => ({ operation: "delete", key })),
+    });
+    if (result.succeeded || documents.length === 1) return this.#countDeleted(result);
+    const counts = await Promise.all(documents.map((document) => this.#deleteUnchanged([document])));
+    return counts.reduce((sum, count) => sum + count, 0);
+  }
+
+  async #countDeleted({ results, revision }: TxnResult): Promise<number> {
+    const deleted = results.reduce((sum, result) => sum + (result.operation === "delete" ? result.deleted : 0), 0);
+    this.#deps.metrics.deleted.inc(deleted);
+    await this.#deps.barrier.acknowledge(revision);
+    return deleted;
+  }
+}
+
+/** @returns the new metadata as JSON text */
+function applyUpdate(
+  scope: Scope,
+  id: string,
+  { fields }: CurrentDocument,
+  { replaces, set, unset }: MetadataUpdate,
+): string {
+  const kept = replaces ? [] : Object.entries(fields).filter(([name]) => !unset.has(name));
+  const updated = { ...Object.fromEntries(kept), ...set };
+  const subject = `the new metadata of document ${JSON.stringify(id)}`;
+  const metadata = parseMetadata(updated);
+  if (typeof metadata !== "string") throw invalidBody("set", `${subject} ${metadata.message}`);
+  if (!mayWrite(scope, updated)) throw new ApiProblem("forbidden", `${subject} ${outsideFilter}`);
+  return metadata;
+}

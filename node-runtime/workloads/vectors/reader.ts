@@ -1,0 +1,112 @@
+/** Gets, lists and counts documents, and describes collections. */
+import type { JsonParts } from "../../http/send-json.ts";
+import type { Collections } from "./collections.ts";
+import type { VectorContext } from "./context.ts";
+import type { CurrentDocument } from "./document-store.ts";
+import { decodeDocument, documentKey } from "./layout.ts";
+import type { CollectionStats, ListQuery } from "./local-index/protocol.ts";
+import { type CollectionDescription, describeCollection, type Monitor } from "./monitor.ts";
+import { collectionNotFound } from "./problems.ts";
+import { allowsStale, type ConsistencyLevel } from "./read-barrier.ts";
+import { allowsName, hasFilter, mayRead, restrictFilter, type Scope } from "./scope.ts";
+import type { DocumentView, Filter } from "./types.ts";
+
+interface ReaderDeps extends VectorContext {
+  readonly collections: Collections;
+  readonly monitor: Monitor;
+}
+
+type Level = ConsistencyLevel | undefined;
+
+/** For a key with a filter, `documents` counts only its own, and the other totals are null. */
+type ScopedDescription = Omit<CollectionDescription, "vectors" | "size_bytes"> &
+  Record<"vectors" | "size_bytes", number | null>;
+
+export class Reader {
+  readonly #deps: ReaderDeps;
+
+  constructor(deps: ReaderDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns undefined if the document does not exist or is outside the scope. */
+  async get(scope: Scope, name: string, id: string, level: Level): Promise<CurrentDocument | undefined> {
+    const { store, collections, settings } = this.#deps;
+    const consistency = allowsStale(level, settings()) ? "stale" : "linearizable";
+    let collection = await collections.resolve(scope, name, consistency);
+    while (collection !== undefined) {
+      const { uid } = collection;
+      const entry = await store.get(documentKey(uid, id), { consistency });
+      if (entry !== null) {
+        const document = decodeDocument(entry.value);
+        return mayRead(scope, document.fields) ? document : undefined;
+      }
+      // An alias may have been switched, and its previous collection deleted, during the read.
+      if (collection.name !== name) collection = await collections.resolve(scope, name, consistency);
+      if (collection?.uid === uid) break;
+    }
+    return undefined;
+  }
+
+  /** @returns a JSON array, and the last ID in it if there are more documents */
+  async list(
+    scope: Scope,
+    name: string,
+    { filter, after, limit }: Pick<ListQuery, "filter" | "after" | "limit">,
+    view: DocumentView,
+    level: Level,
+  ): Promise<{ documents: JsonParts; last: string | null }> {
+    const { barrier, collections, engine } = this.#deps;
+    const query = { filter: restrictFilter(scope, filter), after, limit, deadline: this.#getDeadline() };
+    await barrier.pass(level);
+    return collections.useIndexed(scope, name, async (indexed) =>
+      indexed === undefined
+        ? { documents: ["[]"], last: null }
+        : engine.list({ ...query, uid: indexed.collection.uid }, view),
+    );
+  }
+
+  async count(scope: Scope, name: string, filter: Filter | null, level: Level): Promise<number> {
+    const { barrier, collections, engine } = this.#deps;
+    const query = { filter: restrictFilter(scope, filter), deadline: this.#getDeadline() };
+    await barrier.pass(level);
+    return collections.useIndexed(scope, name, async (indexed) =>
+      indexed === undefined ? 0 : engine.count({ ...query, uid: indexed.collection.uid }),
+    );
+  }
+
+  async listCollections(scope: Scope, level: Level): Promise<ScopedDescription[]> {
+    const deadline = this.#getDeadline();
+    await this.#deps.barrier.pass(level);
+    const descriptions: ScopedDescription[] = [];
+    for (const stats of await this.#deps.monitor.refresh(true)) {
+      if (allowsName(scope, stats.collection.name)) descriptions.push(await this.#describe(scope, stats, deadline));
+    }
+    return descriptions;
+  }
+
+  async getCollection(scope: Scope, name: string, level: Level): Promise<ScopedDescription> {
+    const { barrier, collections, monitor } = this.#deps;
+    const deadline = this.#getDeadline();
+    await barrier.pass(level);
+    const all = await monitor.refresh(true);
+    const uid = collections.findIndexed(scope, name)?.collection.uid;
+    const stats = all.find(({ collection }) => collection.uid === uid);
+    if (stats === undefined) throw collectionNotFound(name);
+    return this.#describe(scope, stats, deadline);
+  }
+
+  async #describe(scope: Scope, stats: CollectionStats, deadline: number): Promise<ScopedDescription> {
+    if (!hasFilter(scope)) return describeCollection(stats);
+    const documents = await this.#deps.engine.count({
+      uid: stats.collection.uid,
+      filter: restrictFilter(scope, null),
+      deadline,
+    });
+    return { ...describeCollection(stats), documents, vectors: null, size_bytes: null };
+  }
+
+  #getDeadline(): number {
+    return Date.now() + this.#deps.settings().requestTimeout;
+  }
+}

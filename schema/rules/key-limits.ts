@@ -1,0 +1,94 @@
+/** Validation rules for the limits of API keys. */
+import { wirePath } from "../kit/naming.ts";
+import { grants } from "../permissions.ts";
+import type { SharedConfig } from "../sections.ts";
+import { findFilterError, workloadLimits } from "../workloads/limits.ts";
+import { checkEach, type Rule, violationIf } from "./rule.ts";
+
+type ApiKey = SharedConfig["security"]["apiKeys"][number];
+
+const exampleKey = { key: "T6b1uJ0aVq8Zc3Xe", name: "Builder", permissions: ["worker"] };
+
+function limitsDocuments({ collections, filter }: ApiKey): boolean {
+  return collections !== undefined || filter !== undefined;
+}
+
+export const keyLimitRules: readonly Rule<SharedConfig>[] = [
+  {
+    id: "key-limits-need-authentication",
+    severity: "warning",
+    description:
+      "Restricting API keys to task types, key prefixes, repositories, collections or a filter has an effect only if authentication is enabled.",
+    reads: ["security.apiKeys", "security.auth.enabled"],
+    check: ({ security: { apiKeys, auth } }) =>
+      violationIf(
+        !auth.enabled &&
+          apiKeys.some(
+            (key) =>
+              key.taskTypes.length + key.keyValuePrefixes.length + key.repositories.length > 0 || limitsDocuments(key),
+          ),
+        {
+          path: "security.auth.enabled",
+          message:
+            "task_types, key_value_prefixes, repositories, collections and filter of API keys have no effect: clients can access all data without a key",
+          want: "true",
+        },
+      ),
+    counterexample: { security: { api_keys: [{ ...exampleKey, task_types: ["build"] }] } },
+  },
+  {
+    id: "key-filter-is-valid",
+    severity: "error",
+    description:
+      "The filter of an API key must be a valid metadata filter with at least one condition, and without null.",
+    reads: ["security.apiKeys"],
+    check: ({ security: { apiKeys } }) =>
+      checkEach("security.apiKeys", apiKeys, (key) => {
+        const error = findFilterError(key);
+        return (
+          error !== undefined && {
+            path: "filter",
+            message: `${error.field} ${error.message}`,
+            want: "a metadata filter, for example { tenant: acme }",
+          }
+        );
+      }),
+    counterexample: {
+      security: { auth: { enabled: true }, api_keys: [{ ...exampleKey, filter: { tenant: { $like: "a" } } }] },
+    },
+  },
+  {
+    id: "key-limits-cover-both-stores",
+    severity: "warning",
+    description:
+      "An API key with data:read or data:write that is limited in the key-value store should also be limited in the system's own data, and vice versa.",
+    reads: ["system", "security.apiKeys", "security.rbac", "security.auth.enabled"],
+    check: ({ system, security: { apiKeys, rbac, auth } }) =>
+      checkEach("security.apiKeys", auth.enabled ? apiKeys : [], (key) => {
+        const { path, data, get } = workloadLimits[system];
+        const hasPrefixes = key.keyValuePrefixes.length > 0;
+        const hasOwnLimit = get(key).length > 0;
+        const hasBoth =
+          !rbac.enabled || ["data:read", "data:write"].some((each) => grants(key.permissions, rbac.roles, each));
+        if (!hasBoth || limitsDocuments(key) || hasPrefixes === hasOwnLimit) return false;
+        const name = JSON.stringify(key.name);
+        return hasPrefixes
+          ? {
+              path,
+              message: `the API key ${name} is limited by key_value_prefixes, but has access to all ${data}`,
+              want: `the ${data} that it needs, or an unused name if it needs none`,
+            }
+          : {
+              path: "keyValuePrefixes",
+              message: `the API key ${name} is limited by ${wirePath([path])}, but has access to the whole key-value store`,
+              want: "the prefixes that it needs, or an unused prefix if it needs none",
+            };
+      }),
+    counterexample: {
+      security: {
+        auth: { enabled: true },
+        api_keys: [{ ...exampleKey, permissions: ["data:read"], task_types: ["build"] }],
+      },
+    },
+  },
+];
