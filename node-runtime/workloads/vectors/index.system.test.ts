@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readdir, truncate, writeFile } from "node:fs/promises";
+import { readdir, rename, truncate, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -10,6 +10,7 @@ import { until } from "../../../test/support/until.ts";
 import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { documentsPrefix } from "./layout.ts";
+import { indexVersion } from "./local-index/database.ts";
 import { seededVector, VectorClient } from "./testing/client.ts";
 import { testLargeCollection } from "./testing/large-contract.ts";
 import { testAgainstModel } from "./testing/model-contract.ts";
@@ -47,6 +48,26 @@ test("a node rebuilds a truncated graph and a corrupted index from the store", a
     );
     assert.match(node.records.map(({ msg }) => String(msg)).join("\n"), message);
     await node.stop();
+  }
+});
+
+test("a node replaces the index of an earlier version, and keeps duplicates over a restart", async (t) => {
+  const directory = await temporaryDirectory(t);
+  const index = join(directory, "vector-index");
+  const documents = Array.from({ length: 300 }, (_, at) => ({ id: `d${at}`, vector: seededVector(at % 150, 8) }));
+  for (const step of ["write", "upgrade", "restart"]) {
+    if (step === "upgrade") await rename(join(index, `index-v${indexVersion}.db`), join(index, "index-v1.db"));
+    const oldFiles = step === "upgrade" ? await readdir(index) : [];
+    const { node, client } = await start(t, { dimension: 8 }, directory);
+    if (step === "write") await client.post("documents/batch", { documents });
+    await until("the graph is complete", 30_000, async () => {
+      return (await client.send("GET", "collections/default")).body["status"] === "ready" || undefined;
+    });
+    for (const [at, { id, vector }] of documents.slice(0, 150).entries()) {
+      assert.deepEqual((await client.searchIds({ vector, top_k: 2 })).sort(), [id, `d${at + 150}`].sort());
+    }
+    await node.stop();
+    assert.deepEqual(new Set(await readdir(index)).intersection(new Set(oldFiles)), new Set());
   }
 });
 

@@ -169,7 +169,7 @@ export class CollectionIndex {
     const isRequired = this.#rebuildRequested || !isDeepStrictEqual(graph.shape, shape);
     // A mostly empty graph is slow to search and wastes memory, however few vectors were removed.
     const isFragmented =
-      graph.tombstones >= rebuildThreshold || graph.memoryBytes > 4 * graph.size * graph.bytesPerVector;
+      graph.tombstones >= rebuildThreshold || graph.memoryBytes > 4 * graph.entries * graph.bytesPerVector;
     if (!isRequired && !isFragmented) return;
     this.#rebuildRequested = false;
     if (this.neededMemory <= this.#context.freeMemory()) this.#replacement = new Graph(this.collection, shape);
@@ -182,15 +182,18 @@ export class CollectionIndex {
   }
 
   async #extend(graph: Graph, count: number, until: number): Promise<number> {
-    if (graph.watermark >= this.table.lastVectorKey) return 0;
+    const { unplaced } = graph.duplicates;
+    if (graph.watermark >= this.table.lastVectorKey && unplaced.size === 0) return 0;
+    const limit = Math.min(count, 2_000);
+    const keys = this.table.listVectorKeys(graph.watermark, null, limit);
+    keys.push(...unplaced.values().take(limit - keys.length));
     const slice = new TimeSlice();
     let freeMemory = this.#context.freeMemory();
     let added = 0;
-    for (const key of this.table.listVectorKeys(graph.watermark, null, Math.min(count, 2_000))) {
-      // Vectors that do not fit stay above the watermark, where searches still find them.
+    for (const key of keys) {
+      // Vectors that do not fit stay outside the graph, where searches still find them.
       if (!graph.hasFreeSlot && (freeMemory -= graph.bytesPerVector) < 0) break;
-      const vector = this.table.readVector(key);
-      if (vector !== null) graph.add(key, vector);
+      graph.add(key, (each) => this.table.readVector(each));
       added += 1;
       if (graph === this.graph) this.#noteChange();
       if (slice.isDue) await slice.pause();

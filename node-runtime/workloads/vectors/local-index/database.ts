@@ -34,7 +34,9 @@ const schema = `
     collection INTEGER, field BLOB, value BLOB, key INTEGER, PRIMARY KEY (collection, field, value, key)
   ) WITHOUT ROWID;
   CREATE INDEX IF NOT EXISTS terms_by_key ON terms (key, field, value);
-  CREATE TABLE IF NOT EXISTS snapshots (collection INTEGER PRIMARY KEY, watermark INTEGER NOT NULL, header TEXT NOT NULL);
+  CREATE TABLE IF NOT EXISTS snapshots (
+    collection INTEGER PRIMARY KEY, watermark INTEGER NOT NULL, header TEXT NOT NULL, state TEXT NOT NULL
+  );
   -- The keys in a snapshot that have been removed since it was saved.
   CREATE TABLE IF NOT EXISTS removed (collection INTEGER, key INTEGER, PRIMARY KEY (collection, key)) WITHOUT ROWID;
 `;

@@ -1,6 +1,6 @@
 /** Finds the nearest vectors of a collection, with or without a filter. */
 import type { Pacer } from "../pacer.ts";
-import { byDistance, measureDistance, type Neighbor, prepareVector } from "../distance.ts";
+import { boundDistance, byDistance, measureDistance, type Neighbor, prepareVector } from "../distance.ts";
 import type { Matcher } from "./matching.ts";
 import type { CollectionIndex } from "./collection-index.ts";
 import type { Graph } from "./graph.ts";
@@ -19,6 +19,13 @@ interface NearestOptions {
   readonly threads: number;
   readonly matcher: Matcher;
   readonly pacer: Pacer;
+}
+
+/** What a search of the graph has found, the nearest first. */
+interface Entries {
+  readonly all: Neighbor[];
+  /** The first of them that match the filter. The duplicates of the others can match too. */
+  readonly matching: Neighbor[];
 }
 
 /** A scan of this many vectors takes a few milliseconds. */
@@ -49,39 +56,75 @@ export class NearestSearch {
     const { filter } = this.#query;
     const { matcher } = this.#options;
     if (graph === undefined) return this.#scan(matcher.listVectorKeys(0));
-    const { watermark } = graph;
+    const { watermark, duplicates } = graph;
+    const { dissolved } = duplicates;
     const hasBacklog = watermark < table.lastVectorKey;
+    const unplaced = [...duplicates.unplaced];
     const wanted = this.#query.depth * (graph.shape.binary ? oversampling : 1);
-    let found = await (filter === null ? this.#searchAll(graph, wanted) : this.#searchMatching(graph, wanted));
-    if (found === undefined) return this.#scan(matcher.listVectorKeys(0));
-    if (graph.shape.binary) found = await this.#scan([found.map(({ key }) => key)]);
-    if (!hasBacklog) return found;
-    const recent = await this.#scan(matcher.listVectorKeys(watermark));
-    return [...found.filter(({ key }) => key <= watermark), ...recent].sort(byDistance);
+    const entries = await (filter === null ? this.#searchAll(graph, wanted) : this.#searchMatching(graph, wanted));
+    if (entries === undefined) return this.#scan(matcher.listVectorKeys(0));
+    let found = graph.shape.binary ? await this.#scan([entries.matching.map(({ key }) => key)]) : entries.matching;
+    if (duplicates.groups.size > 0) found = await this.#addDuplicates(graph, entries.all, found);
+    if (unplaced.length > 0) found = this.#merge(found, await this.#scan([await matcher.select(unplaced, Number)]));
+    if (duplicates.dissolved !== dissolved) throw new NeedsLock();
+    return hasBacklog ? this.#merge(found, await this.#scan(matcher.listVectorKeys(watermark))) : found;
   }
 
-  /** Returns undefined if the graph cannot reach enough vectors, which can happen among many duplicates. */
-  async #searchAll(graph: Graph, wanted: number): Promise<Neighbor[] | undefined> {
+  /** Returns undefined if the graph cannot reach enough entries. */
+  async #searchAll(graph: Graph, wanted: number): Promise<Entries | undefined> {
     const width = Math.max(this.#query.ef, wanted);
-    const found = await graph.search(this.#vector, width, wanted + spare, this.#options.threads);
-    return found.length >= Math.min(wanted, graph.size) ? found : undefined;
+    // A duplicate can be nearer than its entry.
+    const keep = graph.duplicates.groups.size > 0 ? width : wanted + spare;
+    const all = await graph.search(this.#vector, width, keep, this.#options.threads);
+    return all.length >= Math.min(wanted, graph.entries) ? { all, matching: all.slice(0, wanted + spare) } : undefined;
   }
 
   /**
    * usearch has no filters in Node.js, so this widens the search until enough results match. Returns undefined if scanning
    * the matching vectors is cheaper.
    */
-  async #searchMatching(graph: Graph, wanted: number): Promise<Neighbor[] | undefined> {
+  async #searchMatching(graph: Graph, wanted: number): Promise<Entries | undefined> {
     const { matcher } = this.#options;
     const firstWidth = Math.max(this.#query.ef, 4 * wanted);
     for (let width = firstWidth; width <= Math.min(graph.size / 4, 20_000); width *= 4) {
+      const { entries } = graph;
       // The far end of a result has a lower recall, so only the nearer half counts.
-      const found = await graph.search(this.#vector, width, width / 2, this.#options.threads);
-      const matching = await matcher.select(found, ({ key }) => key, wanted + spare);
-      if (matching.length >= wanted) return matching;
+      const all = await graph.search(this.#vector, width, width / 2, this.#options.threads);
+      const matching = await matcher.select(all, ({ key }) => key, wanted + spare);
+      if (matching.length >= wanted || all.length === entries) return { all, matching };
       if (width === firstWidth && (await matcher.isSelective(smallScan))) break;
     }
     return undefined;
+  }
+
+  /** Scans the groups that can have a member among the nearest vectors. */
+  async #addDuplicates(graph: Graph, entries: readonly Neighbor[], found: Neighbor[]): Promise<Neighbor[]> {
+    const { table, collection } = this.#index;
+    const { matcher, pacer } = this.#options;
+    const { depth } = this.#query;
+    let best = found;
+    for (const group of entries.flatMap(({ key }) => graph.duplicates.groups.get(key) ?? [])) {
+      if (pacer.isDue) await pacer.pause();
+      const stored = table.readVector(group.entry);
+      const center = stored && prepareVector(stored, collection.distance);
+      const bound =
+        center === null ? -Infinity : boundDistance(this.#vector, center, group.radius, collection.distance);
+      if (bound > (best[depth - 1]?.distance ?? Infinity)) continue;
+      const equal = await matcher.select([...group.equal], Number, depth + spare);
+      const scanned = await this.#scan([equal]);
+      // A running write has deleted some, so other members must take their place.
+      if (scanned.length < equal.length) throw new NeedsLock();
+      best = this.#merge(best, [...scanned, ...(await this.#scan([await matcher.select([...group.near], Number)]))]);
+    }
+    return best;
+  }
+
+  /** A vector that was added to the graph during the search can be in both lists. */
+  #merge(left: readonly Neighbor[], right: readonly Neighbor[]): Neighbor[] {
+    const known = new Set(right.map(({ key }) => key));
+    return [...left.filter(({ key }) => !known.has(key)), ...right]
+      .sort(byDistance)
+      .slice(0, this.#query.depth + spare);
   }
 
   async #scan(steps: AsyncIterable<readonly number[]> | Iterable<readonly number[]>): Promise<Neighbor[]> {

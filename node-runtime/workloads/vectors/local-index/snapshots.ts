@@ -8,14 +8,13 @@ import { join } from "node:path";
 import { formatSize } from "../../../common/format-size.ts";
 import type { Collection } from "../types.ts";
 import type { IndexDatabase } from "./database.ts";
-import { Graph } from "./graph.ts";
+import { Graph, type SavedGraph } from "./graph.ts";
 import type { GraphShape } from "./protocol.ts";
 
 interface SnapshotHeader {
   file: string;
   sha256: string;
   shape: GraphShape;
-  tombstones: number;
   memoryBytes: number;
 }
 
@@ -35,18 +34,17 @@ export class Snapshots {
    * @throws if it is corrupted, or needs more than `freeMemory`
    */
   async load(number: number, collection: Collection, freeMemory: number): Promise<Graph | undefined> {
-    const sql = "SELECT watermark, header FROM snapshots WHERE collection = ?";
-    const row = this.#database.get<[number, string]>(sql, number);
+    const sql = "SELECT watermark, header, state FROM snapshots WHERE collection = ?";
+    const row = this.#database.get<[number, string, string]>(sql, number);
     if (row === undefined) return undefined;
-    const { file, sha256, shape, tombstones, memoryBytes } = JSON.parse(row[1]) as SnapshotHeader;
+    const { file, sha256, shape, memoryBytes } = JSON.parse(row[1]) as SnapshotHeader;
     if (memoryBytes > freeMemory)
       throw new Error(`it needs ${formatSize(memoryBytes)}, more than the memory limit allows`);
     const path = join(this.#directory, file);
     if ((await syncAndHash(path)) !== sha256) throw new Error(`the checksum of ${file} does not match`);
     const graph = new Graph(collection, shape);
-    graph.load(path);
+    graph.load(path, JSON.parse(row[2]) as SavedGraph);
     graph.watermark = row[0];
-    graph.tombstones = tombstones;
     for (const key of this.#database.column<number>("SELECT key FROM removed WHERE collection = ?", number)) {
       graph.remove(key);
     }
@@ -55,18 +53,18 @@ export class Snapshots {
 
   /** The previous snapshot stays valid until the new one is recorded. The caller must hold the index's mutex. */
   async save(number: number, graph: Graph): Promise<void> {
-    const { shape, tombstones, memoryBytes, watermark } = graph;
+    const { shape, memoryBytes, watermark } = graph;
     const { bavail, bsize } = await statfs(this.#directory);
     // A snapshot is only an optimization, and must not take the space that the store needs.
     if (bavail * bsize < 2 * memoryBytes) throw new Error(`less than ${formatSize(2 * memoryBytes)} of disk is free`);
     const file = randomUUID() + extension;
     try {
-      graph.save(join(this.#directory, file));
+      const state = JSON.stringify(graph.save(join(this.#directory, file)));
       const sha256 = await syncAndHash(join(this.#directory, file));
-      const header = JSON.stringify({ file, sha256, shape, tombstones, memoryBytes } satisfies SnapshotHeader);
+      const header = JSON.stringify({ file, sha256, shape, memoryBytes } satisfies SnapshotHeader);
       await this.#database.transaction(() => {
         this.forget(number);
-        this.#database.run("INSERT INTO snapshots VALUES (?, ?, ?)", number, watermark, header);
+        this.#database.run("INSERT INTO snapshots VALUES (?, ?, ?, ?)", number, watermark, header, state);
       });
     } finally {
       await this.removeUnusedFiles();
