@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StartEngine } from "./api-contract.ts";
 import { seededVector } from "./client.ts";
+import { expectPages } from "./model.ts";
 
 const dimension = 8;
 
@@ -44,13 +45,9 @@ export function testLargeCollection(start: StartEngine): void {
       }
     });
 
-    await t.test("20 pages of 50 equal one response of 1,000", async () => {
-      const pages: string[] = [];
-      for (let offset = 0; offset < 1_000; offset += 50) {
-        pages.push(...(await client.searchIds({ vector, offset, top_k: 50 })));
-      }
-      assert.equal(new Set(pages).size, 1_000);
-      assert.deepEqual(pages, await client.searchIds({ vector, offset: 0, top_k: 1_000 }));
+    await t.test("20 pages of 50 have the documents of one response of 1,000", async () => {
+      const pages = await expectPages(client, { vector }, 50, 20);
+      assert.deepEqual(pages.sort(), (await client.searchIds({ vector, top_k: 1_000 })).sort());
     });
 
     await t.test("the pages of a list have every match once, however many match", async () => {

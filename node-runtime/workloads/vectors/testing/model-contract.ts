@@ -4,8 +4,18 @@ import { test } from "node:test";
 import { Random } from "../../../../test/support/random.ts";
 import type { StartEngine } from "./api-contract.ts";
 import { seededVector } from "./client.ts";
+import { testConcurrentWrites } from "./concurrency-contract.ts";
+import { expectPages, measures } from "./model.ts";
+import { testSkewedData } from "./skew-contract.ts";
 
 export function testAgainstModel(start: StartEngine): void {
+  testFilters(start);
+  testKeywords(start);
+  testSkewedData(start);
+  testConcurrentWrites(start);
+}
+
+function testFilters(start: StartEngine): void {
   for (const [distance, index, shards = 1] of [
     ["cosine", {}],
     ["l2", {}, 3],
@@ -21,13 +31,7 @@ export function testAgainstModel(start: StartEngine): void {
         string,
         { vector: number[]; metadata: { n: number; tags: string[]; at?: { x: boolean } } }
       >();
-      const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
-      const dot = (a: number[], b: number[]) => sum(a.map((value, at) => value * (b[at] ?? 0)));
-      const measure = {
-        cosine: (a: number[], b: number[]) => 1 - dot(a, b) / Math.sqrt(dot(a, a) * dot(b, b)),
-        l2: (a: number[], b: number[]) => Math.sqrt(dot(a, a) - 2 * dot(a, b) + dot(b, b)),
-        dot: (a: number[], b: number[]) => -dot(a, b),
-      }[distance];
+      const measure = measures[distance];
       let [found, wanted] = [0, 0];
       for (let round = 0; round < 3; round += 1) {
         const documents = Array.from({ length: 400 }, () => ({
@@ -86,9 +90,94 @@ export function testAgainstModel(start: StartEngine): void {
         }
       }
       assert.ok(found / wanted >= ("quantization" in index ? 0.8 : 0.98), `recall ${found}/${wanted}`);
-      const vector = seededVector(1, dimension);
-      const pages = await Promise.all([0, 50, 100].map((offset) => client.searchIds({ vector, offset, top_k: 50 })));
-      assert.deepEqual(pages.flat(), await client.searchIds({ vector, offset: 0, top_k: 150 }));
+      await expectPages(client, { vector: seededVector(1, dimension) }, 50, 3);
     });
   }
+}
+
+function testKeywords(start: StartEngine): void {
+  test("keyword searches agree with a brute-force model", async (t) => {
+    const { client } = await start(t, { dimension: 4 });
+    const random = new Random(86);
+    const vocabulary = [
+      "the",
+      "raft",
+      "Straße",
+      "1.3.4",
+      "4.3.1",
+      "foo_bar",
+      "bar_foo",
+      "密码",
+      "ខ្មែរ",
+      "log",
+      "term",
+      "vote",
+    ];
+    // The first words are much more frequent than the last.
+    const pickWords = (count: number): string[] =>
+      Array.from({ length: count }, () => vocabulary[Math.floor(vocabulary.length * random.number() ** 2)] as string);
+    const model = Array.from({ length: 300 }, (_, at) => ({
+      id: `d${at}`,
+      words: pickWords(1 + random.below(12)),
+      at,
+    }));
+    const documents = model.map(({ id, words, at }) => ({
+      id,
+      content: words.join(at % 2 === 0 ? " " : ", "),
+      metadata: { at },
+      vector: seededVector(at, 4),
+    }));
+    await client.post("documents/batch", { documents });
+    const findIds = async (body: object): Promise<string[]> => (await client.searchIds({ ...body, top_k: 300 })).sort();
+
+    await t.test("all words and phrases", async () => {
+      for (let round = 0; round < 20; round += 1) {
+        const wanted = pickWords(1 + (round % 3));
+        const query = wanted.join(" ").toUpperCase();
+        const first = round % 2 === 0 ? 0 : 150;
+        const filter = first === 0 ? {} : { at: { $gte: first } };
+        for (const [match, matches] of [
+          ["all", (words: string[]) => wanted.every((word) => words.includes(word))],
+          ["phrase", (words: string[]) => ` ${words.join(" ")} `.includes(` ${wanted.join(" ")} `)],
+        ] as const) {
+          const expected = model.flatMap(({ id, words, at }) => (at >= first && matches(words) ? [id] : [])).sort();
+          assert.deepEqual(await findIds({ query, match, filter }), expected, `${match}: ${query}`);
+          assert.deepEqual(await findIds({ query, match, filter, vector: [1, 0, 0, 0], alpha: 0 }), expected);
+        }
+      }
+    });
+
+    await t.test("an exact string ranks above its parts", async () => {
+      for (const query of ["1.3.4", "bar_foo"]) {
+        const expected = model.flatMap(({ id, words }) => (words.includes(query) ? [id] : []));
+        const ids = await client.searchIds({ query, top_k: 300 });
+        assert.ok(ids.length > expected.length);
+        assert.deepEqual(ids.slice(0, expected.length).sort(), expected.sort());
+      }
+    });
+
+    await t.test("pages", async () => {
+      for (const search of [{ query: "the raft" }, { query: "1.3.4" }, { query: "the", match: "phrase" }]) {
+        await expectPages(client, search, 30, 5);
+        await expectPages(client, { ...search, vector: [1, 0, 0, 0] }, 30, 5);
+      }
+    });
+
+    await t.test("every word of a long query counts", async () => {
+      const words = Array.from({ length: 500 }, (_, at) => `w${at}`);
+      const long = {
+        whole: words,
+        cut: words.slice(0, -1),
+        swapped: [...words.slice(0, -2), "w499", "w498"],
+        last: ["w499"],
+      };
+      await client.post("documents/batch", {
+        documents: Object.entries(long).map(([id, each]) => ({ id, content: each.join(" ") })),
+      });
+      const query = words.join(" ");
+      assert.deepEqual(await findIds({ query }), ["cut", "last", "swapped", "whole"]);
+      assert.deepEqual(await findIds({ query, match: "all" }), ["swapped", "whole"]);
+      assert.deepEqual(await findIds({ query, match: "phrase" }), ["whole"]);
+    });
+  });
 }
