@@ -16,6 +16,8 @@ interface ReaderDeps extends VectorContext {
   readonly monitor: Monitor;
 }
 
+type ReadOptions = Pick<ListQuery, "deadline" | "allowsStale">;
+
 type Level = ConsistencyLevel | undefined;
 
 /** For a key with a filter, `documents` counts only its own, and the other totals are null. */
@@ -57,7 +59,7 @@ export class Reader {
     level: Level,
   ): Promise<{ documents: JsonParts; last: string | null }> {
     const { barrier, collections, engine } = this.#deps;
-    const query = { filter: restrictFilter(scope, filter), after, limit, deadline: this.#getDeadline() };
+    const query = { filter: restrictFilter(scope, filter), after, limit, ...this.#getOptions(level) };
     await barrier.pass(level);
     return collections.useIndexed(scope, name, async (indexed) =>
       indexed === undefined
@@ -68,7 +70,7 @@ export class Reader {
 
   async count(scope: Scope, name: string, filter: Filter | null, level: Level): Promise<number> {
     const { barrier, collections, engine } = this.#deps;
-    const query = { filter: restrictFilter(scope, filter), deadline: this.#getDeadline() };
+    const query = { filter: restrictFilter(scope, filter), ...this.#getOptions(level) };
     await barrier.pass(level);
     return collections.useIndexed(scope, name, async (indexed) =>
       indexed === undefined ? 0 : engine.count({ ...query, uid: indexed.collection.uid }),
@@ -76,37 +78,38 @@ export class Reader {
   }
 
   async listCollections(scope: Scope, level: Level): Promise<ScopedDescription[]> {
-    const deadline = this.#getDeadline();
+    const options = this.#getOptions(level);
     await this.#deps.barrier.pass(level);
     const descriptions: ScopedDescription[] = [];
     for (const stats of await this.#deps.monitor.refresh(true)) {
-      if (allowsName(scope, stats.collection.name)) descriptions.push(await this.#describe(scope, stats, deadline));
+      if (allowsName(scope, stats.collection.name)) descriptions.push(await this.#describe(scope, stats, options));
     }
     return descriptions;
   }
 
   async getCollection(scope: Scope, name: string, level: Level): Promise<ScopedDescription> {
     const { barrier, collections, monitor } = this.#deps;
-    const deadline = this.#getDeadline();
+    const options = this.#getOptions(level);
     await barrier.pass(level);
     const all = await monitor.refresh(true);
     const uid = collections.findIndexed(scope, name)?.collection.uid;
     const stats = all.find(({ collection }) => collection.uid === uid);
     if (stats === undefined) throw collectionNotFound(name);
-    return this.#describe(scope, stats, deadline);
+    return this.#describe(scope, stats, options);
   }
 
-  async #describe(scope: Scope, stats: CollectionStats, deadline: number): Promise<ScopedDescription> {
+  async #describe(scope: Scope, stats: CollectionStats, options: ReadOptions): Promise<ScopedDescription> {
     if (!hasFilter(scope)) return describeCollection(stats);
     const documents = await this.#deps.engine.count({
       uid: stats.collection.uid,
       filter: restrictFilter(scope, null),
-      deadline,
+      ...options,
     });
     return { ...describeCollection(stats), documents, vectors: null, size_bytes: null };
   }
 
-  #getDeadline(): number {
-    return Date.now() + this.#deps.settings().requestTimeout;
+  #getOptions(level: Level): ReadOptions {
+    const settings = this.#deps.settings();
+    return { deadline: Date.now() + settings.requestTimeout, allowsStale: allowsStale(level, settings) };
   }
 }

@@ -7,6 +7,7 @@ import type { Collections } from "./collections.ts";
 import type { SearchRequest } from "./input/search.ts";
 import { checkVector } from "./input/vector.ts";
 import { invalidBody, searchTimedOut } from "./problems.ts";
+import { allowsStale } from "./read-barrier.ts";
 import { restrictFilter, type Scope } from "./scope.ts";
 import type { VectorSettings } from "./settings.ts";
 import type { Collection, SearchMode } from "./types.ts";
@@ -75,6 +76,7 @@ export class Searcher {
               alpha: request.alpha,
               view,
               deadline,
+              allowsStale: allowsStale(request.consistency, settings),
             });
             cache?.set(key, results);
           } else {

@@ -111,9 +111,11 @@ export class Applier {
       await mirror.seen.reach(batch.revision, signal);
       for (const { events, revision } of toSteps(batch.events, batch.revision)) {
         for (const event of events) {
+          if (event.type !== "put" || !event.entry.key.startsWith(collectionsPrefix)) continue;
+          const collection = decodeCollection(event.entry);
           // A standby may receive documents before their collection.
-          if (event.type === "put" && event.entry.key.startsWith(collectionsPrefix))
-            await this.#sweep(decodeCollection(event.entry), "unsent");
+          if (event.previous === null || decodeCollection(event.previous).uid !== collection.uid)
+            await this.#sweep(collection, "unsent");
         }
         for (const changes of summarize(events)) await this.#apply(changes);
         this.#advance(revision);

@@ -107,12 +107,3 @@ export function toFilters(filter: Filter): Filters {
       return hasAnyTerm(listRangeTerms(filter.field, filter.bounds));
   }
 }
-
-export function matchesFilter(filter: Filter, metadata: Readonly<Record<string, unknown>>): boolean {
-  const terms = new Set(listTerms(metadata));
-  const test = ({ operator, filters = [], value_text_array: wanted }: Filters): boolean => {
-    if (operator === "CONTAINS_ANY") return wanted?.values?.some((term) => terms.has(term)) === true;
-    return operator === "OR" ? filters.some(test) : filters.every(test) !== (operator === "NOT");
-  };
-  return test(toFilters(filter));
-}

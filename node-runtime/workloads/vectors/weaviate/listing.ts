@@ -7,7 +7,7 @@ import { listReplaced } from "./change-log.ts";
 import { encodeId, selectIds } from "./filters.ts";
 import type { Filters } from "./generated/messages.ts";
 import type { Version } from "./objects.ts";
-import type { Reader } from "./reader.ts";
+import type { ClassReader } from "./class-reader.ts";
 
 const idsPerStep = 1_000;
 
@@ -18,7 +18,11 @@ const minMatchShare = 1 / 32;
 const fewMatches = 1_000;
 
 /** Returns the first matches. */
-export async function listVersions(store: Pick<Store, "range">, reader: Reader, query: ListQuery): Promise<Version[]> {
+export async function listVersions(
+  store: Pick<Store, "range">,
+  reader: ClassReader,
+  query: ListQuery,
+): Promise<Version[]> {
   const { after, limit } = query;
   using changes = reader.track();
   const found = sortById(await listIndexed(store, reader, query)).slice(0, limit);
@@ -33,7 +37,7 @@ export async function listVersions(store: Pick<Store, "range">, reader: Reader, 
 }
 
 /** Can omit a document that is replaced meanwhile. */
-async function listIndexed(store: Pick<Store, "range">, reader: Reader, query: ListQuery): Promise<Version[]> {
+async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, query: ListQuery): Promise<Version[]> {
   const { uid, filter, limit, allowsStale } = query;
   const prefix = documentKey(uid);
   const found: Version[] = [];
@@ -56,7 +60,7 @@ async function listIndexed(store: Pick<Store, "range">, reader: Reader, query: L
   return found;
 }
 
-async function listSparse(reader: Reader, after: string, limit: number): Promise<Version[]> {
+async function listSparse(reader: ClassReader, after: string, limit: number): Promise<Version[]> {
   const all = await reader.find(fewMatches + 1, {}, { isExact: true });
   if (all.length <= fewMatches) return all.filter(({ id }) => compareKeys(id, after) > 0);
   const later: Filters = { operator: "GREATER_THAN", target: { property: "key" }, value_text: encodeId(after) };

@@ -10,14 +10,14 @@ import type { DocumentView, Filter } from "../types.ts";
 import { listVersions } from "./listing.ts";
 import { toChunks } from "./object-store.ts";
 import type { Version } from "./objects.ts";
-import { Reader, type ReaderDeps } from "./reader.ts";
+import { ClassReader, type ClassReaderDeps } from "./class-reader.ts";
 import { describeRejections } from "./rejections.ts";
 import { Search } from "./search.ts";
 
 export class Queries {
-  readonly #deps: ReaderDeps;
+  readonly #deps: ClassReaderDeps;
 
-  constructor(deps: ReaderDeps) {
+  constructor(deps: ClassReaderDeps) {
     this.#deps = deps;
   }
 
@@ -57,7 +57,7 @@ export class Queries {
     return count ?? countListed((after, limit) => this.listVersions({ ...query, after, limit }));
   }
 
-  #openComplete(query: CountQuery): Reader {
+  #openComplete(query: CountQuery): ClassReader {
     const rejections = this.#deps.mirror.rejected.get(query.uid);
     if (rejections === undefined) return this.#open(query, false);
     throw vectorProblem(
@@ -66,8 +66,8 @@ export class Queries {
     );
   }
 
-  #open(query: CountQuery, needsAllWords: boolean): Reader {
-    const reader = new Reader(this.#deps, query);
+  #open(query: CountQuery, needsAllWords: boolean): ClassReader {
+    const reader = new ClassReader(this.#deps, query);
     if (reader.class.generation > 0 || !(needsAllWords || hasDateRange(query.filter))) return reader;
     throw new Error(
       "date ranges, and `match` other than any, are available once all nodes are upgraded and the collection has been rebuilt",

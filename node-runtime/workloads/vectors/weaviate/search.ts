@@ -16,7 +16,7 @@ import { tokenizeFormat2 } from "./format-2-tokenizer.ts";
 import type { Filters, SearchRequest } from "./generated/messages.ts";
 import { objectsPerCall, toChunks } from "./object-store.ts";
 import { joinKeywords, readProperty, readValue } from "./objects.ts";
-import { getOrder, type Match, type Reader, selectLatest } from "./reader.ts";
+import { getOrder, type Match, type ClassReader, selectLatest } from "./class-reader.ts";
 
 const notDisplaced: Filters = { operator: "NOT", filters: [containsAny("bucket", [displacedBucket])] };
 
@@ -24,7 +24,7 @@ const notDisplaced: Filters = { operator: "NOT", filters: [containsAny("bucket",
 const maxRechecks = 1_000;
 
 export class Search {
-  readonly #reader: Reader;
+  readonly #reader: ClassReader;
   readonly #collection: Collection;
   readonly #query: IndexQuery;
   /** Weaviate widens a search only to return more results. */
@@ -35,7 +35,7 @@ export class Search {
   readonly #ranked = new Map<string, Match>();
 
   /** @param classEf the width that Weaviate uses unless more results are requested */
-  constructor(reader: Reader, collection: Collection, query: IndexQuery, classEf: number) {
+  constructor(reader: ClassReader, collection: Collection, query: IndexQuery, classEf: number) {
     const { depth, limit, ef, vector, text, match } = query;
     this.#reader = reader;
     this.#collection = collection;
@@ -122,7 +122,7 @@ export class Search {
   }
 
   /** Searches again among the documents that were being replaced, because Weaviate may have skipped both revisions. */
-  async #find(...[wanted, request, options = {}]: Parameters<Reader["find"]>): Promise<Match[]> {
+  async #find(...[wanted, request, options = {}]: Parameters<ClassReader["find"]>): Promise<Match[]> {
     using changes = this.#reader.track();
     const matches = await this.#reader.find(wanted, request, options);
     const replaced = listReplaced(changes)

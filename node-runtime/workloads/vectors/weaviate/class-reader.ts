@@ -4,6 +4,7 @@ import { getValueRevision } from "../../../store/offloaded-store.ts";
 import type { Store } from "../../../store/store.ts";
 import { collectionsPrefix, decodeDocument, documentKey, type StoredDocument } from "../layout.ts";
 import type { CountQuery } from "../local-index/protocol.ts";
+import { matchesFilter } from "../match-filter.ts";
 import { searchTimedOut } from "../problems.ts";
 import type { Availability, Route } from "./availability.ts";
 import type { TrackedChanges } from "./change-log.ts";
@@ -11,13 +12,13 @@ import type { ClassSettings } from "./classes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readLatest } from "./entries.ts";
 import { maxResults } from "./environment.ts";
-import { allOf, matchesFilter, toFilters } from "./filters.ts";
+import { allOf, toFilters } from "./filters.ts";
 import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import { searchObjects, selectObjects, toChunks } from "./object-store.ts";
 import { readValue, readVersion, toUuid, type Version } from "./objects.ts";
 
-export interface ReaderDeps extends WeaviateDeps {
+export interface ClassReaderDeps extends WeaviateDeps {
   readonly availability: Availability;
   /** Resolves references. */
   readonly documents: Pick<Store, "get">;
@@ -36,14 +37,14 @@ interface FindOptions {
   readonly isExact?: boolean;
 }
 
-export class Reader {
+export class ClassReader {
   readonly class: ClassSettings;
-  readonly #deps: ReaderDeps;
+  readonly #deps: ClassReaderDeps;
   readonly #query: CountQuery;
   readonly #className: string;
   readonly #filters: Filters[];
 
-  constructor(deps: ReaderDeps, query: CountQuery) {
+  constructor(deps: ClassReaderDeps, query: CountQuery) {
     this.#deps = deps;
     this.#query = query;
     this.class = deps.mirror.getClass(query.uid);
@@ -102,7 +103,7 @@ export class Reader {
       for (const [at, entry] of entries.entries()) {
         if (entry === null) continue;
         const document = decodeDocument(entry.value);
-        if (filter === null || matchesFilter(filter, document.fields))
+        if (matchesFilter(filter, document.fields, "some"))
           found.push({ id: chunk[at] ?? "", revision: entry.modRevision, document });
       }
     }
