@@ -1,5 +1,7 @@
 /** A Grape cluster moves from Weaviate 1.33 and format version 2 to this checkout. */
 import assert from "node:assert/strict";
+import { globSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
@@ -7,7 +9,7 @@ import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/v
 import { timed, until } from "../support/until.ts";
 import { ensureReleasedPackage } from "../upgrade/released-package.ts";
 import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
-import { apiKey, listProcesses } from "./cluster.ts";
+import { apiKey, listProcesses, type Member } from "./cluster.ts";
 import { expectRestarts } from "./procedures.ts";
 import { createOperatorProject, installPackage } from "./project.ts";
 import { Stack } from "./stack.ts";
@@ -24,6 +26,25 @@ const documentOf = (seed: number, version = 0) => ({
   metadata: { seed, version, date: new Date(Date.UTC(2020, 0, 1 + seed)).toISOString() },
   vector: seededVector(seed < footers ? 0 : seed, dimension),
 });
+
+/** A graph gets a snapshot once its log has been rotated, which otherwise takes a large collection or a replica copy. */
+async function createSnapshot(member: Member, write: () => Promise<unknown>): Promise<void> {
+  const pid = Number(/\d+/.exec(await readFile(`${member.dataDirectory}/vector-store/server.pid`, "utf8"))?.[0]);
+  const environment = await readFile(`/proc/${pid}/environ`, "utf8");
+  const read = (name: string) => new RegExp(`${name}=([^\0]*)`).exec(environment)?.[1] ?? "";
+  const headers = { authorization: `Basic ${btoa(`quorumkit:${read("CLUSTER_BASIC_AUTH_PASSWORD")}`)}` };
+  const listFiles = (pattern: string) => globSync(pattern, { cwd: read("PERSISTENCE_DATA_PATH") });
+  for (const path of listFiles("documents_*/*/main.hnsw.commitlog.d")) {
+    const [index = "", shard] = path.split("/");
+    const url = `http://${read("CLUSTER_BIND_ADDR")}:${read("CLUSTER_DATA_BIND_PORT")}/indices/D${index.slice(1)}/shards/${shard}`;
+    for (const action of ["pause", "resume"])
+      assert.equal((await fetch(`${url}/background:${action}`, { method: "POST", headers })).status, 200);
+  }
+  await write();
+  await until("the log is condensed", 60_000, () => Promise.resolve(listFiles("*/*/*/*.condensed")[0]));
+  process.kill(pid, "SIGTERM");
+  await until("there is a snapshot", 120_000, () => Promise.resolve(listFiles("*/*/*/*.snapshot")[0]));
+}
 
 test("pulumi up upgrades Weaviate under load, and every document is intact and found by its vector", async (t) => {
   await using cleanup = new AsyncDisposableStack();
@@ -43,6 +64,15 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     const pick = (round: number) => clients[round % clients.length] as VectorClient;
     const model = new Map(seedsOf(0, initial).map((seed) => [`d${seed}`, documentOf(seed)]));
     await pick(0).post("documents/batch", { documents: [...model.values()] });
+    await createSnapshot(stack.first, () => pick(0).post("documents", documentOf(0)));
+    const others = { binary: { quantization: "binary" }, flat: { quantization: "none", type: "flat" } };
+    const sample = seedsOf(footers, 150).map((seed) => documentOf(seed));
+    for (const [collection, index] of Object.entries(others)) {
+      await stack.up({ vectors: { index } });
+      await pick(0).post("collections", { name: collection });
+      await pick(0).post("documents/batch", { collection, documents: sample });
+    }
+    await stack.up({ vectors: { index: { type: "hnsw" } } });
     await pick(0).post("collections", { name: "empty" });
 
     let [attempt, writes, reads, failedReads] = [0, 0, 0, 0];
@@ -77,7 +107,10 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     await timed(t, "the rebuild", () =>
       until("the collections are rebuilt", 300_000, async () => {
         const { collections } = (await pick(0).send("GET", "collections")).body as { collections: object[] };
-        assert.partialDeepStrictEqual(collections, [{ status: "ready" }, { status: "ready" }]);
+        assert.partialDeepStrictEqual(
+          collections,
+          Array.from({ length: 4 }, () => ({ status: "ready" })),
+        );
         return true;
       }),
     );
@@ -104,6 +137,10 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
       assert.deepEqual(await client.searchIds({ query: "STRASSE 1.2000.0", match: "all" }), ["d2000"]);
       const filter = { date: { $gte: "2020-01-01", $lt: "2020-01-11" } };
       assert.equal((await client.searchIds({ query: "密码", filter, top_k: 20 })).length, 10);
+    }
+    for (const collection of Object.keys(others)) {
+      for (const [at, { id, vector }] of sample.entries())
+        assert.deepEqual(await pick(at).searchIds({ collection, vector, top_k: 1 }), [id]);
     }
     for (const [at, { id, vector, metadata }] of expected.entries())
       if (metadata.seed >= footers) assert.deepEqual(await pick(at).searchIds({ vector, top_k: 1 }), [id]);

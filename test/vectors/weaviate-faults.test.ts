@@ -215,6 +215,8 @@ test("only the documented ports are open, none serves documents without the pass
   const [{ class: collection, id } = { class: "", id: "" }] = objects;
   assert.equal((await fetch(`http://${host}:${port}/v1/objects`)).status, 401);
   assert.equal((await fetch(`http://${host}:${port + 3}/indices/${collection}/shards/x/objects/${id}`)).status, 401);
+  for (const route of ["join", "remove"])
+    assert.equal((await fetch(`http://${host}:${port + 3}/v1/cluster/${route}`, { method: "POST" })).status, 401);
   await assert.rejects(stranger.call(methods.search, { collection, uses_127_api: true }, 5_000), /auth/i);
   assert.ok(!(await readFile(`/proc/${pid}/cmdline`, "utf8")).includes(secret));
 

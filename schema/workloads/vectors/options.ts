@@ -89,7 +89,7 @@ const shards = section(
   {
     count: option(z.int().min(1).max(1_024).default(1), {
       description:
-        "Shards of a new collection. Existing collections keep theirs. Every search queries all shards, so raise it only if a collection may outgrow one member and there will be more members than replicas.",
+        "Shards of a new collection. Existing collections keep theirs. Every search queries all shards. If there will be more members than replicas, set it to the number of members, so that a collection spreads over all of them.",
       unit: "shards",
       apply: "hot",
     }),
@@ -141,7 +141,7 @@ const index = section(
   {
     title: "Vector index",
     description:
-      "The index of the vectors. If `type`, `quantization`, `hnsw.m` or `hnsw.ef_construction` changes, a single node rebuilds its graphs in the background. Weaviate applies them only to new collections.",
+      "The index of the vectors. If `type`, `quantization`, `hnsw.m` or `hnsw.ef_construction` changes, all collections are rebuilt in the background, one at a time. On Weaviate, the old and the new graph must fit into memory together.",
   },
   {
     type: option(z.enum(["hnsw", "flat"]).default("hnsw"), {
@@ -308,7 +308,7 @@ export const vectors = section(
     }),
     replicationFactor: option(z.int().min(1).max(7).optional(), {
       description:
-        "Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background.",
+        "Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background.",
       unit: "copies",
       apply: "hot",
       deletesData: { when: "lowered", what: "replicas of each shard" },

@@ -117,6 +117,20 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     counterexample: { system: "grape", vectors: { replication_factor: 3 } },
   },
   {
+    id: "two-replicas-tolerate-no-failure",
+    severity: "warning",
+    description: "vectors.replication_factor should not be 2, because a write needs a majority of the replicas.",
+    reads: ["system", "consensus.mode", "vectors.replicationFactor", "vectors.weaviate"],
+    check: ({ system, consensus, vectors: { replicationFactor, weaviate } }) =>
+      violationIf(system === "grape" && weaviate.enabled && consensus.mode === "managed" && replicationFactor === 2, {
+        path: "vectors.replicationFactor",
+        message:
+          "a write needs both of 2 replicas, so writes to all collections stop while one member is down, also in each rolling update",
+        want: "3",
+      }),
+    counterexample: { system: "grape", members: 3, vectors: { replication_factor: 2 } },
+  },
+  {
     id: "weaviate-traffic-is-unencrypted",
     severity: "warning",
     description: "Weaviate has no TLS between members, so its ports must be closed to everyone else.",

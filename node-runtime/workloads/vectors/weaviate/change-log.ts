@@ -1,5 +1,5 @@
 /**
- * The recent replacements and deletions of documents. Weaviate selects objects first and loads them later, and silently omits
+ * The recent changes of documents. Weaviate selects objects first and loads them later, and silently omits
  * one that was deleted in between. So a read needs to know which objects the leader may have deleted while it ran.
  */
 
@@ -7,7 +7,7 @@ interface Change {
   readonly revision: number;
   readonly uid: string;
   readonly id: string;
-  readonly isReplacement: boolean;
+  readonly type: "create" | "replace" | "delete";
 }
 
 export interface TrackedChanges extends Disposable {
@@ -52,5 +52,5 @@ export class ChangeLog {
 }
 
 export function listReplaced(changes: TrackedChanges): string[] {
-  return [...new Set(changes.list().flatMap(({ id, isReplacement }) => (isReplacement ? id : [])))];
+  return [...new Set(changes.list().flatMap(({ id, type }) => (type === "replace" ? id : [])))];
 }

@@ -12,7 +12,7 @@ import type { ClassSettings } from "./classes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readLatest } from "./entries.ts";
 import { maxResults } from "./environment.ts";
-import { allOf, toFilters } from "./filters.ts";
+import { allOf, hasNegation, toFilters } from "./filters.ts";
 import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import { searchObjects, selectObjects, toChunks } from "./object-store.ts";
@@ -43,6 +43,8 @@ export class ClassReader {
   readonly #query: CountQuery;
   readonly #className: string;
   readonly #filters: Filters[];
+  /** A negation also matches an object that Weaviate has stored, but whose terms it has not indexed yet. */
+  readonly #hasNegation: boolean;
 
   constructor(deps: ClassReaderDeps, query: CountQuery) {
     this.#deps = deps;
@@ -50,6 +52,7 @@ export class ClassReader {
     this.class = deps.mirror.getClass(query.uid);
     this.#className = deps.mirror.getClassName(query.uid);
     this.#filters = query.filter === null ? [] : [toFilters(query.filter)];
+    this.#hasNegation = this.#filters.some(hasNegation);
   }
 
   track(): TrackedChanges {
@@ -69,11 +72,13 @@ export class ClassReader {
     const filters = allOf([...(options.conditions ?? []), ...this.#filters]);
     for (let limit = wanted; ;) {
       using changes = this.track();
-      const { matches, received } = await this.#search({ ...request, limit, ...(filters && { filters }) });
+      const applied = this.#deps.mirror.applied.value;
+      const { matches: candidates, received } = await this.#search({ ...request, limit, ...(filters && { filters }) });
+      const matches = this.#hasNegation ? await this.#confirm(candidates, applied) : candidates;
       const selected = (await options.select?.(matches)) ?? matches;
       if (selected.length >= wanted) return selected;
       if (options.isExact === true) await this.sync();
-      const omitted = changes.list().length;
+      const omitted = changes.list().filter(({ type }) => type !== "create").length;
       if (received + omitted < limit) return selected;
       if (limit === maxResults) throw new Error(`the request has more than ${maxResults} candidates; narrow it`);
       limit = Math.min(maxResults, (received < limit ? 2 : 4) * limit + omitted);
@@ -122,7 +127,15 @@ export class ClassReader {
       clients,
     );
     await this.sync();
-    return changes.list().some((each) => each.isReplacement) ? undefined : Number(reply.single_result.objects_count);
+    const isExact = !changes.list().some(({ type }) => type === "replace" || this.#hasNegation);
+    return isExact ? Number(reply.single_result.objects_count) : undefined;
+  }
+
+  /** Checks the objects that were written after this revision against etcd. */
+  async #confirm(matches: readonly Match[], applied: number): Promise<Match[]> {
+    const recent = await this.readFromEtcd(matches.flatMap(({ id, revision }) => (revision > applied ? id : [])));
+    const confirmed = new Map(recent.map(({ id, revision }) => [id, revision]));
+    return matches.filter(({ id, revision }) => revision <= applied || confirmed.get(id) === revision);
   }
 
   async #search(request: SearchRequest): Promise<{ matches: Match[]; received: number }> {

@@ -19,9 +19,14 @@ const projections = 16;
 
 const directions = new LRUCache<number, Int8Array>({ max: 8 });
 
-/** Returns the displacement as a share of a vector's length. Angles and single bits resolve less than Euclidean distances. */
+/** Returns the size of a bucket as a share of a vector's length. Angles and single bits resolve less than Euclidean distances. */
 export function getRadius(distance: Distance, { binary }: GraphShape): number {
   return distance === "l2" && !binary ? 0.001 : 0.05;
+}
+
+/** With binary quantization, a displacement must also change a few bits. */
+export function getDisplacement(radius: number, dimension: number, { binary }: GraphShape): number {
+  return binary ? Math.min(0.5, Math.max(radius, 12 / dimension)) : radius;
 }
 
 /** Returns reproducible noise. */

@@ -107,3 +107,7 @@ export function toFilters(filter: Filter): Filters {
       return hasAnyTerm(listRangeTerms(filter.field, filter.bounds));
   }
 }
+
+export function hasNegation({ operator, filters = [] }: Filters): boolean {
+  return operator === "NOT" || filters.some(hasNegation);
+}

@@ -16,7 +16,7 @@ import { markCleanShutdown, recordCrashIfUnclean } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
 import { formatKey, type Instance, putInstance, secretKey } from "./records.ts";
-import { previousMinor, readMinorVersion, requireSupported } from "./version.ts";
+import { deleteOldSnapshots, previousMinor, readMinorVersion, requireSupported } from "./version.ts";
 
 /** A drained member is normally removed from the cluster within this time. Otherwise it takes replicas again. */
 const rejoinMilliseconds = 5 * 60_000;
@@ -208,6 +208,7 @@ export class LocalInstance {
     const directory = join(this.#home, name);
     const command = async (): Promise<ReturnType<typeof describeLaunch> & { host: string }> => {
       const minorVersion = await this.#checkVersion();
+      if (minorVersion !== previousMinor) await deleteOldSnapshots(directory);
       this.launches += 1;
       const { address } = await lookup(this.#address().host, { family: 4 });
       const lost = this.#listLostMajority(name);

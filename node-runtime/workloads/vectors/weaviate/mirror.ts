@@ -203,8 +203,9 @@ export class Mirror {
     const { uid, id } = parseDocumentKey(key);
     this.changed.set(uid, revision);
     this.onDocument?.(uid, id, revision);
-    if (event.type === "put" && event.entry.version === 1) this.created += 1;
-    else this.changeLog.add({ revision, uid, id, isReplacement: event.type === "put" });
+    const type = event.type === "delete" ? "delete" : event.entry.version === 1 ? "create" : "replace";
+    if (type === "create") this.created += 1;
+    this.changeLog.add({ revision, uid, id, type });
     const last = this.#unapplied.at(-1);
     if (last?.revision === revision) last.bytes += value?.length ?? 0;
     else this.#unapplied.push({ revision, bytes: value?.length ?? 0, at: performance.now() });

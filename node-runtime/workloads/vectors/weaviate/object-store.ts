@@ -5,7 +5,7 @@ import type { Collection } from "../types.ts";
 import * as classes from "./classes.ts";
 import { RestError, type WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { bucketCapacity, displace, displacedBucket, getRadius, toBucket } from "./duplicates.ts";
+import { bucketCapacity, displace, displacedBucket, getDisplacement, getRadius, toBucket } from "./duplicates.ts";
 import { containsAny, selectIds } from "./filters.ts";
 import type { BatchObject, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
@@ -294,12 +294,13 @@ export class ObjectStore {
 
   /** Displaces the vectors whose buckets are full. */
   async #placeVectors(
-    { uid, distance }: Collection,
+    { uid, distance, dimension }: Collection,
     target: classes.ClassSettings,
     documents: readonly { version: Version; document: { vector: Float32Array | null } }[],
   ): Promise<(Position | undefined)[]> {
     if (target.shape === null || !classes.spreadsDuplicates(target)) return [];
     const radius = getRadius(distance, target.shape);
+    const displacement = getDisplacement(radius, dimension, target.shape);
     const buckets = documents.map(({ document: { vector } }) => vector && toBucket(vector, distance, radius));
     const distinct = [...new Set(buckets.filter((bucket) => bucket !== null))];
     if (distinct.length === 0) return [];
@@ -319,7 +320,7 @@ export class ObjectStore {
       if (vector === null || ids === undefined) return undefined;
       if (ids.size < bucketCapacity) ids.add(version.id);
       if (ids.has(version.id)) return { bucket };
-      return { bucket: displacedBucket, displaced: displace(vector, radius, toUuid(version)) };
+      return { bucket: displacedBucket, displaced: displace(vector, displacement, toUuid(version)) };
     });
   }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { documentKey } from "../layout.ts";
+import type { Filter } from "../types.ts";
 import { ChangeLog } from "./change-log.ts";
 import { encodeId } from "./filters.ts";
 import type { SearchRequest } from "./generated/messages.ts";
@@ -18,13 +19,13 @@ function toResult(id: string, revision: number) {
 }
 
 /** Weaviate responds with these objects in turn. In etcd, `a` has been replaced, `b` no longer matches, and `c` is deleted. */
-function createQueries(responses: string[][], changed = "") {
+function createQueries(responses: string[][], changed = "", filter: Filter = { operator: "exists", field: "public" }) {
   const changeLog = new ChangeLog();
   const limits: (number | undefined)[] = [];
   const client = {
     call: (_: object, { limit }: SearchRequest) => {
       for (const id of limits.length === 0 ? changed : "")
-        changeLog.add({ revision: 2, uid: "1", id, isReplacement: id !== "c" });
+        changeLog.add({ revision: 2, uid: "1", id, type: id === "c" ? "delete" : "replace" });
       const objects = responses[limits.push(limit) - 1] ?? [];
       return { results: objects.map((object) => toResult(object.charAt(0), Number(object.charAt(1)))) };
     },
@@ -49,7 +50,7 @@ function createQueries(responses: string[][], changed = "") {
       getClassName: () => "C",
     },
   } as never);
-  const query = { uid: "1", filter: { operator: "exists", field: "public" }, deadline: Date.now() + 60_000 } as const;
+  const query = { uid: "1", filter, deadline: Date.now() + 60_000 } as const;
   const search = async (limit: number) => {
     const page = { offset: 0, limit, depth: limit, view: { metadataField: "metadata" } };
     const parts = await queries.search({ ...query, ...page, vector: null, text: "word", match: "any" } as never);
@@ -85,6 +86,15 @@ test("a list includes a matching document that Weaviate has skipped during its r
   const { queries, query } = createQueries([["d1"]], "abc");
   assert.deepEqual(await queries.listVersions({ ...query, after: "", limit: 10 }), [
     { id: "a", revision: 2 },
+    { id: "d", revision: 1 },
+  ]);
+});
+
+test("a negated filter does not match an object whose terms are not indexed yet", async () => {
+  const filter = { operator: "not", filter: { operator: "exists", field: "public" } } as const;
+  const { queries, query } = createQueries([["a2", "b2", "d1"]], "", filter);
+  assert.deepEqual(await queries.listVersions({ ...query, after: "", limit: 10 }), [
+    { id: "b", revision: 2 },
     { id: "d", revision: 1 },
   ]);
 });

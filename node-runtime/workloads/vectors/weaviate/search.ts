@@ -7,7 +7,7 @@ import { Pacer } from "../pacer.ts";
 import { type Hit, rank, renderScores } from "../ranking.ts";
 import { DocumentList, renderDocument } from "../render.ts";
 import { createPhraseMatcher, tokenizeQuery } from "../tokenizer.ts";
-import type { Collection } from "../types.ts";
+import type { Collection, KeywordMatch } from "../types.ts";
 import { listReplaced } from "./change-log.ts";
 import { exactIndex, spreadsDuplicates } from "./classes.ts";
 import { displacedBucket } from "./duplicates.ts";
@@ -51,7 +51,7 @@ export class Search {
     using pacer = new Pacer(deadline, false);
     const hits = await rank(this.#query, {
       byVector: (vector, depth) => this.#rankByVector(vector, depth),
-      byKeyword: (text, depth) => this.#rankByKeyword(text, depth, pacer),
+      byKeyword: (text, depth, match) => this.#rankByKeyword(text, depth, match, pacer),
     });
     const results = new DocumentList();
     for (let next = offset; next < hits.length && results.size < limit;) {
@@ -80,8 +80,8 @@ export class Search {
     if (hasBuckets && (buckets.size < matches.length || buckets.has(displacedBucket))) {
       const near = { ...request.near_vector, targets: { target_vectors: [exactIndex] } };
       const parts = await Promise.all([
-        buckets.has(displacedBucket) ? this.#find(wanted, request, { conditions: [notDisplaced] }) : matches,
         this.#find(wanted, { ...request, near_vector: near }),
+        buckets.has(displacedBucket) ? this.#find(wanted, request, { conditions: [notDisplaced] }) : matches,
       ]);
       matches = selectLatest(parts.flat()).sort(getOrder(request));
     }
@@ -90,8 +90,7 @@ export class Search {
     return this.#toHits(matches.slice(0, wanted), (metadata) => toScores(offset + metadata.distance, distance));
   }
 
-  async #rankByKeyword(text: string, depth: number, pacer: Pacer): Promise<Hit<string>[]> {
-    const { match } = this.#query;
+  async #rankByKeyword(text: string, depth: number, match: KeywordMatch, pacer: Pacer): Promise<Hit<string>[]> {
     const isFormat2 = this.#reader.class.generation === 0;
     const query = joinKeywords(isFormat2 ? [...new Set(tokenizeFormat2(text))] : tokenizeQuery(text, match));
     if (query === "") return [];

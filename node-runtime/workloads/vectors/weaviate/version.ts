@@ -1,5 +1,7 @@
-/** Decides whether an executable of Weaviate may open this member's data. */
-import { createReadStream } from "node:fs";
+/** Decides whether an executable of Weaviate may open this member's data, and prepares the data of the previous version. */
+import { createReadStream, globSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
 import { weaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 
 /** The minor version that clusters of format version 2 run. */
@@ -28,4 +30,13 @@ export async function readMinorVersion(executable: string): Promise<number | und
 export function requireSupported(minor: number | undefined, isUpgraded: boolean): void {
   if (minor === undefined || minor >= supportedMinor || (minor === previousMinor && !isUpgraded)) return;
   throw new Error(`Weaviate 1.${minor} cannot run this cluster. ${weaviate.installHint}`);
+}
+
+/**
+ * Weaviate 1.39 refuses to load a shard that has a graph snapshot of 1.33. That version keeps all logs of the graph too.
+ * @param directory of an instance that is not running
+ */
+export async function deleteOldSnapshots(directory: string): Promise<void> {
+  for (const name of globSync("*/*/main.hnsw.snapshot.d", { cwd: directory }))
+    await rm(join(directory, name), { recursive: true });
 }
