@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { toChunks } from "../../node-runtime/workloads/vectors/weaviate/object-store.ts";
 import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
 import { timed, until } from "../support/until.ts";
 import { ensureReleasedPackage } from "../upgrade/released-package.ts";
@@ -63,7 +64,7 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     const clients = stack.members.map(({ url }) => new VectorClient(url, apiKey));
     const pick = (round: number) => clients[round % clients.length] as VectorClient;
     const model = new Map(seedsOf(0, initial).map((seed) => [`d${seed}`, documentOf(seed)]));
-    await pick(0).post("documents/batch", { documents: [...model.values()] });
+    for (const documents of toChunks([...model.values()], 500)) await pick(0).post("documents/batch", { documents });
     await createSnapshot(stack.first, () => pick(0).post("documents", documentOf(0)));
     const others = { binary: { quantization: "binary" }, flat: { quantization: "none", type: "flat" } };
     const sample = seedsOf(footers, 150).map((seed) => documentOf(seed));

@@ -422,6 +422,11 @@ export class RunningCluster {
     return this.#node(id).process;
   }
 
+  /** Returns what a node has logged since its last start. */
+  records(id: string): Record<string, unknown>[] {
+    return this.#node(id).records;
+  }
+
   /** Waits for a process to exit without being stopped. */
   async ended(id: string): Promise<{ code: number | string; errors: string }> {
     const node = this.#node(id);

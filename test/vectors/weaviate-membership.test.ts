@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { portOffsets } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
 import { timed, until } from "../support/until.ts";
 import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
 
@@ -171,35 +170,20 @@ for (const replicas of [1, 3]) {
   });
 }
 
-/**
- * Weaviate starts a copy by closing the graph's log, and flushes the objects again one request later. Making the first request
- * in advance widens that window from milliseconds to the rest of the test.
- */
-async function closeGraphLogs(cluster: GrapeCluster, id: string): Promise<void> {
-  const weaviate = await cluster.connectWeaviate(id);
-  const [secret] = await cluster.readEtcd(id, "vectors/weaviate/secret");
-  const headers = { authorization: `Basic ${btoa(`quorumkit:${secret}`)}` };
-  type Nodes = { nodes: { name: string; shards: { class: string; name: string }[] }[] };
-  const { nodes } = await weaviate.rest<Nodes>("GET", "nodes?output=verbose");
-  for (const shard of nodes.find(({ name }) => name.startsWith(id))?.shards ?? assert.fail(`${id} has no shards`)) {
-    const path = `/indices/${shard.class}/shards/${shard.name}/background:pause`;
-    const url = `http://${weaviate.host}:${weaviate.port + portOffsets.data}${path}`;
-    assert.equal((await fetch(url, { method: "POST", headers })).status, 200);
-  }
-}
-
-test("documents that are written as a copy starts are found on the new replica", async (t) => {
-  const cluster = await GrapeCluster.start(t, 3, { vectors: { shards: { count: 2 } } });
+test("documents that are written during a copy are found on the new replica", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3, { vectors: { shards: { count: 4 } } });
   const client = cluster.client("node-1");
   await client.post("documents/batch", batchOf(0, 100));
   await cluster.untilPlaced("node-1", 3);
-  for (const id of cluster.running.others()) await closeGraphLogs(cluster, id);
-  await client.post("documents/batch", batchOf(100, 100));
-  await cluster.untilOffloaded("node-1");
+  const leader = await cluster.running.leader();
   await add(cluster, "node-1");
-  assert.equal((await cluster.untilPlaced("node-1", 3)).shard_distribution["node-4"]?.shards, 1);
-  await cluster.untilRepaired("node-1");
-  await assertFound(cluster.client("node-4"), seedsOf(0, 200));
+  // Weaviate closes the graph's log first, and flushes the objects afterwards. Constant writes fall between the two.
+  const writers = new Writers(t, () => [client], 4, 0);
+  assert.equal((await cluster.untilPlaced("node-1", 3)).shard_distribution["node-4"]?.shards, 3);
+  const acknowledged = await writers.stop();
+  await cluster.untilRepaired("node-1", acknowledged.length);
+  t.diagnostic(JSON.stringify(cluster.running.records(leader).filter(({ repaired }) => repaired !== undefined)));
+  await assertFound(cluster.client("node-4"), [...seedsOf(0, 100), ...acknowledged]);
 });
 
 test("a gateway writes and searches through the members' Weaviate", async (t) => {

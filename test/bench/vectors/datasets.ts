@@ -25,8 +25,7 @@ export function getVectors({ values, dimension }: Dataset, first: number, count:
 }
 
 /** @param clusters the number of centers that the vectors lie around, or 0 for uniform data */
-export function generateVectors(count: number, clusters: number): Dataset {
-  const dimension = 128;
+export function generateVectors(count: number, clusters: number, dimension = 128): Dataset {
   const centers = Array.from({ length: clusters }, (_, at) => seededVector(-1 - at, dimension));
   const random = new Random(1);
   const values = new Float32Array((count + batchSize + queryCount) * dimension);

@@ -1,10 +1,17 @@
 /** Loads a dataset into each server, and measures its searches. All servers use the same graph options. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import type { Collection } from "../../../node-runtime/workloads/vectors/types.ts";
 import { toBytes } from "../../../node-runtime/workloads/vectors/layout.ts";
+import { defineClass } from "../../../node-runtime/workloads/vectors/weaviate/classes.ts";
+import type { WeaviateClient } from "../../../node-runtime/workloads/vectors/weaviate/client.ts";
+import { encodeId } from "../../../node-runtime/workloads/vectors/weaviate/filters.ts";
 import type { SearchRequest } from "../../../node-runtime/workloads/vectors/weaviate/generated/messages.ts";
-import { search as searchMethod } from "../../../node-runtime/workloads/vectors/weaviate/generated/methods.ts";
-import { readVersion } from "../../../node-runtime/workloads/vectors/weaviate/objects.ts";
+import {
+  batchObjects,
+  search as searchMethod,
+} from "../../../node-runtime/workloads/vectors/weaviate/generated/methods.ts";
+import { readVersion, toUuid } from "../../../node-runtime/workloads/vectors/weaviate/objects.ts";
 import { ensureNeeds } from "../../../toolchain/testing/needs.mjs";
 import { freePorts } from "../../support/ports.ts";
 import { createNodeSetup, spawnNode } from "../../support/running-cluster.ts";
@@ -39,7 +46,7 @@ const toOptions = ({ dataset, ef }: Trial, quantization = "none") => ({
   index: { quantization, hnsw: { m: graph.m, ef_construction: graph.efConstruction, ef_search: ef } },
 });
 
-function toBatch(dataset: Dataset, first: number): string {
+export function toBatch(dataset: Dataset, first: number): string {
   const documents = getVectors(dataset, first, batchSize).map((vector, at) => ({
     id: `${first + at}`,
     vector: [...vector],
@@ -48,7 +55,7 @@ function toBatch(dataset: Dataset, first: number): string {
 }
 
 /** @returns the vectors per second */
-async function ingest({ count }: Dataset, write: (first: number) => Promise<unknown>): Promise<number> {
+export async function ingest({ count }: Dataset, write: (first: number) => Promise<unknown>): Promise<number> {
   const began = performance.now();
   for (let first = 0; first < count; first += batchSize) await write(first);
   return (1000 * count) / (performance.now() - began);
@@ -149,6 +156,25 @@ export async function measureChroma(trial: Trial): Promise<Reports> {
   }
 }
 
+/** Writes only IDs and vectors to a second class with the same graph, and waits for all three replicas. */
+async function ingestDirectly(client: WeaviateClient, { dataset, ef }: Trial): Promise<number> {
+  const collection = { uid: "", distance: "cosine" } as Collection;
+  const settings = { generation: 0, shape: { ...graph, binary: false }, shards: 1 };
+  await client.rest("POST", "schema", { ...defineClass(collection, settings, { factor: 3, ef }), class: "Direct" });
+  return ingest(dataset, async (first) => {
+    const objects = getVectors(dataset, first, batchSize).map((vector, at) => ({
+      collection: "Direct",
+      uuid: toUuid({ id: `${first + at}`, revision: 1 }),
+      vector_bytes: toBytes(vector),
+      properties: {
+        non_ref_properties: { fields: [{ key: "key", value: { string_value: encodeId(`${first + at}`) } }] },
+      },
+    }));
+    const [failure] = (await client.call(batchObjects, { objects, consistency_level: "ALL" }, 300_000)).errors;
+    if (failure !== undefined) throw new Error(failure.error);
+  });
+}
+
 /** Measures three members, and then their Weaviate instances directly over gRPC. Each instance has all vectors. */
 export async function measureCluster(trial: Trial): Promise<Reports> {
   const { dataset, queries, program } = trial;
@@ -197,6 +223,7 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
     "three members, consistency one": { ...(await measureSearches(toNodeSearches(trial, urls, "one"), pids, trial)) },
     Weaviate: {
       ...(await measureSearches(direct, await Promise.all(ids.map((id) => cluster.weaviatePid(id))), trial)),
+      ingested_per_second: await ingestDirectly(clients[0] as WeaviateClient, trial),
     },
   };
 }

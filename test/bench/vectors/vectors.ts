@@ -2,6 +2,7 @@
 import { exactSearch, Index, MetricKind, ScalarKind } from "usearch";
 import { batchSize, type Dataset, embedSentences, generateVectors, getVectors, queryCount } from "./datasets.ts";
 import type { SearchReport } from "./load.ts";
+import { measureScaleOut } from "./scale-out.ts";
 import { graph, measureChroma, measureCluster, measureNode, type Reports, type Trial } from "./targets.ts";
 
 /** Above the required 0.98, because the other servers build slightly different graphs. */
@@ -19,15 +20,16 @@ const runs: Record<string, { load: () => Dataset | Promise<Dataset>; targets: ty
   million: { load: () => generateVectors(1_000_000, 2_000), targets: [node] },
 };
 
+const scaleOut = "scale-out";
+
 interface DatasetReport {
   dataset: string;
-  ef: number;
-  servers: Reports;
+  ef?: number;
+  servers: Record<string, Record<string, number | null>>;
 }
 
-/** Finds the narrowest search that reaches the target recall. */
-function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef: number; report: SearchReport } {
-  const index = new Index({
+function createIndex(dataset: Dataset): Index {
+  return new Index({
     dimensions: dataset.dimension,
     metric: MetricKind.IP,
     quantization: ScalarKind.F32,
@@ -36,6 +38,23 @@ function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef
     expansion_add: graph.efConstruction,
     expansion_search: 1,
   });
+}
+
+/** Returns the vectors per second with two threads. */
+function measureParallelInserts(dataset: Dataset): number {
+  const { count, dimension, values } = dataset;
+  const index = createIndex(dataset);
+  const began = performance.now();
+  for (let first = 0; first < count; first += batchSize) {
+    const keys = BigUint64Array.from({ length: batchSize }, (_, at) => BigInt(first + at));
+    index.add(keys, values.slice(first * dimension, (first + batchSize) * dimension), 2);
+  }
+  return (1000 * count) / (performance.now() - began);
+}
+
+/** Finds the narrowest search that reaches the target recall. */
+function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef: number; report: SearchReport } {
+  const index = createIndex(dataset);
   for (let key = 0; key < dataset.count; key += 1) index.add(BigInt(key), getVectors(dataset, key, 1), 1);
   const recallAt = (ef: number): number =>
     recallOf(queries.map((query) => Array.from(index.search(query, ef, 1).keys.subarray(0, 10), String)));
@@ -49,11 +68,14 @@ function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef
 }
 
 export async function measureVectors(names: string[], seconds: number, program: string): Promise<DatasetReport[]> {
-  const selected = names.map((name) => {
-    const run = runs[name];
-    if (run === undefined) throw new Error(`--datasets: ${name} is none of ${Object.keys(runs).join(", ")}`);
-    return { name, ...run };
-  });
+  const selected = names
+    .filter((name) => name !== scaleOut)
+    .map((name) => {
+      const run = runs[name];
+      if (run === undefined)
+        throw new Error(`--datasets: ${name} is none of ${[...Object.keys(runs), scaleOut].join(", ")}`);
+      return { name, ...run };
+    });
   const reports: DatasetReport[] = [];
   for (const { name, load, targets } of selected) {
     const dataset = await load();
@@ -67,10 +89,11 @@ export async function measureVectors(names: string[], seconds: number, program: 
       found.flatMap((ids, at) => ids.filter((id) => truth[at]?.includes(id))).length / (10 * queryCount);
     const trial = { dataset, queries, seconds, program, recallOf };
     const { ef, report } = measureUsearch(trial);
-    const servers: Reports = { usearch: { ...report } };
+    const servers: Reports = { usearch: { ...report, ingested_per_second: measureParallelInserts(dataset) } };
     for (const measure of targets) Object.assign(servers, await measure({ ...trial, ef }));
     reports.push({ dataset: `${name}, ${count} x ${dimension}`, ef, servers });
   }
+  if (names.includes(scaleOut)) reports.push(await measureScaleOut(program));
   return reports;
 }
 
@@ -78,19 +101,23 @@ export function describeVectors(reports: readonly DatasetReport[]): string {
   const comparisons = [
     ...["usearch", "Chroma", "Weaviate"].map((peer) => ["one node", peer]),
     ...["three members", "three members, consistency one"].map((server) => [server, "Weaviate"]),
+    ["one of five", "one of three"],
   ];
+  const units = { per_cpu_second: "searches per CPU second", ingested_per_second: "ingestion", loaded_mib: "memory" };
   const lines = reports.flatMap(({ dataset, ef, servers }) => [
-    `Vector search: ${dataset}, ef ${ef}`,
+    `Vector search: ${dataset}${ef === undefined ? "" : `, ef ${ef}`}`,
     ...Object.entries(servers).map(([server, figures]) => {
       const measured = Object.entries(figures).flatMap(([name, value]) =>
         value === null ? [] : [`${name} ${Number(value.toPrecision(3))}`],
       );
       return `  ${server}: ${measured.join(", ")}`;
     }),
-    ...comparisons.flatMap(([server = "", peer = ""]) => {
-      const ratio = (servers[server]?.per_cpu_second ?? NaN) / (servers[peer]?.per_cpu_second ?? NaN);
-      return Number.isNaN(ratio) ? [] : [`  ${server} / ${peer}: ${ratio.toFixed(2)}x the searches per CPU second`];
-    }),
+    ...comparisons.flatMap(([server = "", peer = ""]) =>
+      Object.entries(units).flatMap(([figure, unit]) => {
+        const ratio = (servers[server]?.[figure] ?? NaN) / (servers[peer]?.[figure] ?? NaN);
+        return Number.isNaN(ratio) ? [] : [`  ${server} / ${peer}: ${ratio.toFixed(2)}x the ${unit}`];
+      }),
+    ),
   ]);
   return lines.join("\n");
 }
