@@ -67,7 +67,7 @@ test("a node replaces the index of an earlier version, and keeps duplicates over
       assert.deepEqual((await client.searchIds({ vector, top_k: 2 })).sort(), [id, `d${at + 150}`].sort());
     }
     await node.stop();
-    assert.deepEqual(new Set(await readdir(index)).intersection(new Set(oldFiles)), new Set());
+    assert.ok((await readdir(index)).every((file) => !oldFiles.includes(file)));
   }
 });
 

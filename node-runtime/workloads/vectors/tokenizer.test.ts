@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random, testSeed } from "../../../test/support/random.ts";
-import { createPhraseMatcher, hasExactString, tokenize, tokenizeQuery } from "./tokenizer.ts";
+import { createPhraseMatcher, hasExactString, includesAll, tokenize, tokenizeQuery } from "./tokenizer.ts";
 
 test("the indexed terms are a stored format", () => {
   assert.equal(
@@ -70,10 +70,9 @@ test("a document has the terms of every part of it, and matches it as a phrase",
     );
     const first = random.below(parts.length);
     const [content, query] = [parts.join(""), parts.slice(first, first + 1 + random.below(5)).join("")];
-    const terms = new Set(tokenize(content));
-    assert.doesNotMatch([...terms].join(""), /[\s"]/);
-    for (const match of ["all", "phrase"] as const)
-      assert.ok(new Set(tokenizeQuery(query, match)).isSubsetOf(terms), query);
+    const terms = tokenize(content);
+    assert.doesNotMatch(terms.join(""), /[\s"]/);
+    for (const match of ["all", "phrase"] as const) assert.ok(includesAll(terms, tokenizeQuery(query, match)), query);
     assert.ok(createPhraseMatcher(query)(content), query);
   }
 });

@@ -171,6 +171,11 @@ export function createPhraseMatcher(query: string): (content: string) => boolean
     const terms = tokenize(content);
     let matched = 0;
     const hasWords = phrase.length > 0 && terms.some((term) => (matched = advance(matched, term)) === phrase.length);
-    return hasWords && new Set(terms).isSupersetOf(new Set(required));
+    return hasWords && includesAll(terms, required);
   };
+}
+
+export function includesAll(terms: readonly string[], required: readonly string[]): boolean {
+  const present = new Set(terms);
+  return required.every((term) => present.has(term));
 }

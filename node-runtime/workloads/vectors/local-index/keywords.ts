@@ -2,7 +2,7 @@
 import { readContent } from "../layout.ts";
 import type { Pacer } from "../pacer.ts";
 import type { Hit } from "../ranking.ts";
-import { createPhraseMatcher, splitWords, tokenize, tokenizeQuery } from "../tokenizer.ts";
+import { createPhraseMatcher, includesAll, splitWords, tokenize, tokenizeQuery } from "../tokenizer.ts";
 import type { KeywordMatch } from "../types.ts";
 import type { DocumentTable } from "./document-table.ts";
 import type { Matcher } from "./matching.ts";
@@ -16,9 +16,10 @@ type Steps = AsyncGenerator<Hit<number>[], void>;
 
 export function createContentTest(query: string, match: KeywordMatch): (content: string) => boolean {
   if (match === "phrase") return createPhraseMatcher(query);
-  const terms = new Set(tokenizeQuery(query, match));
-  if (match === "any") return (content) => tokenize(content).some((term) => terms.has(term));
-  return (content) => terms.isSubsetOf(new Set(tokenize(content)));
+  const terms = tokenizeQuery(query, match);
+  if (match === "all") return (content) => includesAll(tokenize(content), terms);
+  const wanted = new Set(terms);
+  return (content) => tokenize(content).some((term) => wanted.has(term));
 }
 
 export class KeywordSearch {

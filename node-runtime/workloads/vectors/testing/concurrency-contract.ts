@@ -79,7 +79,7 @@ export function testConcurrentWrites(start: StartEngine): void {
         const limit = Math.min(ids.length, 120);
         for (const search of [{ vector: seededVector(-1, dimension) }, { query: "report of", match: "phrase" }]) {
           const found = await client.searchIds({ ...search, filter, top_k: limit });
-          assert.deepEqual([found.length, new Set(found).intersection(new Set(ids)).size], [limit, limit]);
+          assert.deepEqual([found.length, ids.filter((id) => found.includes(id)).length], [limit, limit]);
         }
       }),
     );
