@@ -55,6 +55,7 @@ export function vectorSettings(config: NodeConfig) {
       rebuildThreshold: index.rebuildThreshold,
       // One core is left for the thread that serves HTTP.
       searchThreads: search.threads ?? Math.max(1, Math.min(8, availableParallelism() - 1)),
+      constructionThreads: index.constructionThreads ?? Math.min(8, availableParallelism()),
       /** Bytes for all graphs together. */
       memoryBudget: usesWeaviate(config) ? weaviateGraphShare * memoryBudget : memoryBudget,
       pageCacheBytes: cacheBytes(cache.metadata, cache.queries),

@@ -186,16 +186,23 @@ export class CollectionIndex {
     if (graph.watermark >= this.table.lastVectorKey && unplaced.size === 0) return 0;
     const limit = Math.min(count, 2_000);
     const keys = this.table.listVectorKeys(graph.watermark, null, limit);
-    keys.push(...unplaced.values().take(limit - keys.length));
+    for (const key of unplaced) {
+      if (keys.length >= limit) break;
+      keys.push(key);
+    }
     const slice = new TimeSlice();
-    let freeMemory = this.#context.freeMemory();
+    const { constructionThreads } = this.#context.settings();
+    // The part of the memory budget that this graph may use.
+    const maxBytes = this.#context.freeMemory() + graph.memoryBytes;
     let added = 0;
-    for (const key of keys) {
+    while (added < keys.length) {
       // Vectors that do not fit stay outside the graph, where searches still find them.
-      if (!graph.hasFreeSlot && (freeMemory -= graph.bytesPerVector) < 0) break;
-      graph.add(key, (each) => this.table.readVector(each));
-      added += 1;
-      if (graph === this.graph) this.#noteChange();
+      const fitting = graph.hasFreeSlot ? 1 : Math.floor((maxBytes - graph.memoryBytes) / graph.bytesPerVector);
+      if (fitting < 1) break;
+      const batch = keys.slice(added, added + Math.min(fitting, graph.planBatch(constructionThreads)));
+      graph.add(batch, (key) => this.table.readVector(key));
+      added += batch.length;
+      if (graph === this.graph) this.#noteChange(batch.length);
       if (slice.isDue) await slice.pause();
       if (performance.now() >= until) break;
     }
@@ -204,8 +211,8 @@ export class CollectionIndex {
     return added;
   }
 
-  #noteChange(): void {
-    this.#unsavedChanges += 1;
+  #noteChange(count = 1): void {
+    this.#unsavedChanges += count;
     this.#changedAt = performance.now();
   }
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Index } from "usearch";
 import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 import { seededVector } from "../testing/client.ts";
 import type { Distance } from "../types.ts";
@@ -13,7 +15,7 @@ function createGraph(dimension: number, distance: Distance = "cosine"): Graph {
 
 /** The keys start at 1. */
 function fill(graph: Graph, vectors: readonly number[][], keys = vectors.map((_, at) => at + 1)): Graph {
-  for (const key of keys) graph.add(key, (each) => Float32Array.from(vectors[each - 1] ?? []));
+  for (const key of keys) graph.add([key], (each) => Float32Array.from(vectors[each - 1] ?? []));
   return graph;
 }
 
@@ -55,3 +57,24 @@ test("if all vectors are close to each other, the graph takes them after all", (
   const { entries, duplicates } = fill(createGraph(16, "l2"), vectors);
   assert.deepEqual([entries, duplicates.size, duplicates.unplaced.size], [10, 0, 25_000]);
 });
+
+test(
+  "a batch groups its duplicates, and repairs a vector that it cannot find",
+  { skip: availableParallelism() < 2 },
+  async (t) => {
+    const vectors = Array.from({ length: 1_116 }, (_, at) => seededVector(Math.min(at, 1_112), 16));
+    const keys = vectors.map((_, at) => at + 1);
+    const graph = fill(createGraph(16), vectors, keys.slice(0, 1_100));
+    assert.deepEqual([graph.planBatch(1), graph.planBatch(2)], [1, 16]);
+    const add = t.mock.method(Index.prototype, "add").mock;
+    // A search does not find a vector that was inserted in the opposite direction.
+    add.mockImplementationOnce(function (this: Index, inserted, batch, threads) {
+      const misplaced = (batch as Float32Array[]).map((each, at) => (at === 0 ? each.map((value) => -value) : each));
+      this.add(inserted, misplaced, threads);
+    });
+    graph.add(keys.slice(1_100), (key) => Float32Array.from(vectors[key - 1] ?? []));
+    assert.deepEqual([graph.entries, graph.size, graph.watermark], [1_113, 1_116, 1_116]);
+    const [nearest] = await graph.search(Float32Array.from(vectors[1_100] ?? []), 64, 1, 1);
+    assert.equal(nearest?.key, 1_101);
+  },
+);

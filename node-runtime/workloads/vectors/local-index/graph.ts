@@ -22,10 +22,25 @@ const minWideDimension = 16;
 /** A search near a group scans it. A larger group suggests that all vectors are that close, so the tolerance narrows. */
 const maxNearDuplicates = 25_000;
 
-/** If this search misses the entry, the vector becomes another one, which makes the next search more likely to succeed. */
-const duplicateSearchWidths = { usual: 8, outscored: 256 };
+/** If the search for a vector's duplicate misses it, the vector becomes an entry too, and the next search is easier. */
+const probeWidths = { usual: 8, outscored: 256 };
+
+/** That search costs a quarter of an insert. Until it finds a duplicate, a sample is enough, because a few do no harm. */
+const probedShare = 0.25;
+
+/** usearch starts its threads for each call, and the call lasts as long as the slowest. */
+const insertsPerThread = 8;
+
+/** In a smaller graph, searches are cheap and parallel inserts often meet. */
+const smallGraph = 1_000;
+
+interface Insert {
+  readonly key: number;
+  readonly vector: Float32Array;
+}
 
 export interface SavedGraph {
+  readonly slots: number;
   readonly tombstones: number;
   readonly tolerance: number;
   readonly duplicates: SavedDuplicates;
@@ -47,6 +62,7 @@ export class Graph {
   readonly duplicates = new Duplicates();
   readonly #collection: Collection;
   #tolerance: number;
+  #hasDuplicates = false;
   readonly #index: Index;
   /** usearch reuses the memory of removed vectors, but never frees it. */
   #slots = 0;
@@ -91,19 +107,66 @@ export class Graph {
     return this.entries < this.#slots;
   }
 
-  /**
-   * Adds one vector per call, because parallel inserts can leave vectors unreachable (unum-cloud/USearch#735).
-   * @param key above the watermark, or that of an unplaced duplicate
-   */
-  add(key: number, readVector: VectorReader): void {
-    const stored = readVector(key);
-    if (stored !== null) {
-      const vector = prepareVector(stored, this.#collection.distance);
-      if (!this.#addDuplicate(key, vector, readVector)) this.#index.add(BigInt(key), vector, maxThreads);
+  /** Returns how many vectors to add in one call. Searches wait for it. */
+  planBatch(threads: number): number {
+    const size = Math.min(threads, maxThreads) * insertsPerThread;
+    // The reuse of a slot relinks it, which is not safe in parallel, and growing must reserve all search contexts.
+    const isSafe = !this.hasFreeSlot && this.entries + size < this.#index.capacity();
+    return size > insertsPerThread && isSafe && this.entries >= smallGraph ? size : 1;
+  }
+
+  /** @param keys at most {@link planBatch} of those that follow the watermark or are unplaced */
+  add(keys: readonly number[], readVector: VectorReader): void {
+    let rest = keys.flatMap((key): Insert[] => {
+      const stored = readVector(key);
+      return stored === null ? [] : [{ key, vector: prepareVector(stored, this.#collection.distance) }];
+    });
+    if (rest.length > insertsPerThread) rest = this.#addInParallel(rest, Math.ceil(rest.length / insertsPerThread));
+    for (const { key, vector } of rest) {
+      const isProbed =
+        this.#hasDuplicates || keys.length > 1 || this.entries < smallGraph || Math.random() < probedShare;
+      if (isProbed && this.#addDuplicate(key, vector, readVector)) this.#hasDuplicates = true;
+      else this.#index.add(BigInt(key), vector, maxThreads);
     }
-    this.duplicates.unplaced.delete(key);
-    this.watermark = Math.max(this.watermark, key);
+    for (const key of keys) this.duplicates.unplaced.delete(key);
+    this.watermark = Math.max(this.watermark, ...keys);
     this.#slots = Math.max(this.#slots, this.entries);
+  }
+
+  /**
+   * Parallel inserts can leave a vector unreachable (unum-cloud/USearch#735). So this inserts only vectors that will be
+   * their own nearest neighbor, searches for each, and removes those that it does not find.
+   * @returns the vectors that must be added one at a time
+   */
+  #addInParallel(inserts: readonly Insert[], threads: number): Insert[] {
+    const isProbed = this.#hasDuplicates || this.#collection.distance === "dot";
+    const neighbors = this.#searchBatch(isProbed ? inserts : [], probeWidths.usual, threads);
+    const distinct = inserts.filter(({ vector }, at) => {
+      const length = measureLength(vector);
+      const isRival = (distance: number): boolean =>
+        this.#mayBeDuplicate(distance, length) || this.#outscores(distance, length);
+      if (neighbors[at]?.distances.some(isRival) === true) return false;
+      return !inserts.slice(0, at).some((other) => measureEuclidean(vector, other.vector) <= this.#tolerance * length);
+    });
+    if (distinct.length < threads) return [...inserts];
+    const vectors = distinct.map(({ vector }) => vector);
+    this.#index.add(
+      distinct.map(({ key }) => BigInt(key)),
+      vectors,
+      threads,
+    );
+    this.#slots = this.entries;
+    let lost = distinct;
+    for (const width of [probeWidths.usual, this.shape.efConstruction]) {
+      const found = this.#searchBatch(lost, width, threads);
+      // The first result is the vector itself.
+      this.#hasDuplicates ||= lost.some(({ vector }, at) =>
+        this.#mayBeDuplicate(found[at]?.distances[1] ?? Infinity, measureLength(vector)),
+      );
+      lost = lost.filter(({ key }, at) => !(found[at] as Matches).keys.includes(BigInt(key)));
+    }
+    for (const { key } of lost) this.#index.remove(BigInt(key));
+    return inserts.filter((insert) => lost.includes(insert) || !distinct.includes(insert));
   }
 
   /** @returns false if no entry is close enough */
@@ -112,10 +175,9 @@ export class Graph {
     const { distance: metric } = this.#collection;
     const { binary } = this.shape;
     const length = measureLength(vector);
-    let { keys, distances } = this.#index.search(vector, duplicateSearchWidths.usual, 1);
-    // By the dot product, longer vectors can be nearer to a vector than its duplicate.
-    if (metric === "dot" && !binary && 1 - (distances.at(-1) ?? 1) > length ** 2) {
-      ({ keys, distances } = this.#index.search(vector, duplicateSearchWidths.outscored, 1));
+    let { keys, distances } = this.#index.search(vector, probeWidths.usual, 1);
+    if (this.#outscores(distances.at(-1) ?? 1, length)) {
+      ({ keys, distances } = this.#index.search(vector, probeWidths.outscored, 1));
     }
     for (const [at, distance] of distances.entries()) {
       const entry = Number(keys[at]);
@@ -146,6 +208,11 @@ export class Graph {
     return distance <= (this.#tolerance * length) ** 2;
   }
 
+  /** By the dot product, a longer vector can be nearer to a vector than it is itself. */
+  #outscores(distance: number, length: number): boolean {
+    return this.#collection.distance === "dot" && !this.shape.binary && 1 - distance > length ** 2 + 1e-6;
+  }
+
   remove(key: number): void {
     if (key > this.watermark || this.duplicates.remove(key)) return;
     this.#index.remove(BigInt(key));
@@ -170,29 +237,39 @@ export class Graph {
     for (const [width, searches] of groups) {
       const used = Math.min(threads, maxThreads, Math.ceil(searches.length / queriesPerThread));
       try {
-        const vectors = searches.map(({ vector }) => vector);
-        const found = this.#index.search(vectors, width, used) as BatchMatches | Matches;
-        for (const [at, { result }] of searches.entries()) {
-          result.resolve(toNeighbors("get" in found ? found.get(at) : found, width));
-        }
+        const found = this.#searchBatch(searches, width, used);
+        for (const [at, { result }] of searches.entries()) result.resolve(toNeighbors(found[at] as Matches, width));
       } catch (error) {
         for (const { result } of searches) result.reject(error);
       }
     }
   }
 
+  #searchBatch(queries: readonly { vector: Float32Array }[], width: number, threads: number): Matches[] {
+    if (queries.length === 0) return [];
+    const vectors = queries.map(({ vector }) => vector);
+    const found = this.#index.search(vectors, width, threads) as BatchMatches | Matches;
+    return queries.map((_, at) => ("get" in found ? found.get(at) : found));
+  }
+
   /** @returns the state that is not in the file */
   save(file: string): SavedGraph {
     this.#index.save(file);
-    return { tombstones: this.tombstones, tolerance: this.#tolerance, duplicates: this.duplicates.save() };
+    return {
+      slots: this.#slots,
+      tombstones: this.tombstones,
+      tolerance: this.#tolerance,
+      duplicates: this.duplicates.save(),
+    };
   }
 
-  load(file: string, { tombstones, tolerance, duplicates }: SavedGraph): void {
+  load(file: string, { slots, tombstones, tolerance, duplicates }: SavedGraph): void {
     this.#index.load(file);
-    this.#slots = this.entries;
+    this.#slots = slots;
     this.tombstones = tombstones;
     this.#tolerance = tolerance;
     this.duplicates.load(duplicates);
+    this.#hasDuplicates = duplicates.groups.length + duplicates.unplaced.length > 0;
   }
 }
 
