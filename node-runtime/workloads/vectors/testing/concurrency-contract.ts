@@ -74,6 +74,12 @@ export function testConcurrentWrites(start: StartEngine): void {
       }),
     );
 
+    await t.test("a count includes every match once", () =>
+      expectEach(async (filter, ids) => {
+        assert.equal((await client.post("documents/count", { filter }))["count"], ids.length);
+      }),
+    );
+
     await t.test("a search returns as many matches as it asks for, each once", () =>
       expectEach(async (filter, ids) => {
         const limit = Math.min(ids.length, 120);
