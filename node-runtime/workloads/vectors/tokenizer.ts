@@ -24,24 +24,14 @@ const excessMarks = /([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu;
 const ignored = /[\u0300-\u036f\u0640[\p{Mn}&&[\u0591-\u06ed]][\p{Default_Ignorable_Code_Point}--\u200b]]/gv;
 
 /** Characters that normalization leaves distinct, although people type one for the other. */
-const variants: Readonly<Record<string, string>> = {
-  ...{
-    æ: "ae",
-    œ: "oe",
-    ø: "o",
-    ł: "l",
-    đ: "d",
-    ð: "d",
-    ħ: "h",
-    ŧ: "t",
-    þ: "th",
-    ς: "σ",
-    "\u2010": "-",
-    "\u02bc": "'",
-  },
-  ...{ "\u0671": "\u0627", "\u0649": "\u064a", "\u06cc": "\u064a", "\u06a9": "\u0643", "\u0629": "\u0647" },
-};
-const variantPattern = new RegExp(`[${Object.keys(variants).join("")}]`, "g");
+const variants = new Map(
+  [
+    ..."æ:ae œ:oe ø:o ł:l đ:d ð:d ħ:h ŧ:t þ:th ς:σ \u2010:- \u02bc:'".split(" "),
+    // The forms of alef, yeh, kaf and heh in Arabic and Persian.
+    ..."\u0671:\u0627 \u0649:\u064a \u06cc:\u064a \u06a9:\u0643 \u0629:\u0647".split(" "),
+  ].map((pair) => pair.split(":") as [from: string, to: string]),
+);
+const variantPattern = new RegExp(`[${[...variants.keys()].join("")}]`, "g");
 
 /** Weaviate's terms are cut at this length. */
 const maxExactLength = 128;
@@ -59,7 +49,7 @@ function fold(text: string): string {
       .toLowerCase()
       .toUpperCase()
       .toLowerCase()
-      .replaceAll(variantPattern, (character) => variants[character] ?? character)
+      .replaceAll(variantPattern, (character) => variants.get(character) ?? character)
       .normalize("NFC")
   );
 }
