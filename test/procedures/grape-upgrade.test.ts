@@ -38,13 +38,12 @@ async function createSnapshot(member: Member, write: () => Promise<unknown>): Pr
   for (const path of listFiles("documents_*/*/main.hnsw.commitlog.d")) {
     const [index = "", shard] = path.split("/");
     const url = `http://${read("CLUSTER_BIND_ADDR")}:${read("CLUSTER_DATA_BIND_PORT")}/indices/D${index.slice(1)}/shards/${shard}`;
-    for (const action of ["pause", "resume"])
-      assert.equal((await fetch(`${url}/background:${action}`, { method: "POST", headers })).status, 200);
+    assert.equal((await fetch(`${url}/background:pause`, { method: "POST", headers })).status, 200);
   }
   await write();
-  await until("the log is condensed", 60_000, () => Promise.resolve(listFiles("*/*/*/*.condensed")[0]));
   process.kill(pid, "SIGTERM");
   await until("there is a snapshot", 120_000, () => Promise.resolve(listFiles("*/*/*/*.snapshot")[0]));
+  await until("the log is condensed", 60_000, () => Promise.resolve(listFiles("*/*/*/*.condensed")[0]));
 }
 
 test("pulumi up upgrades Weaviate under load, and every document is intact and found by its vector", async (t) => {
