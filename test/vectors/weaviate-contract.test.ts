@@ -7,14 +7,17 @@ import { testOperations } from "../../node-runtime/workloads/vectors/testing/ope
 import { testTenants } from "../../node-runtime/workloads/vectors/testing/tenant-contract.ts";
 import { GrapeCluster } from "./grape-cluster.ts";
 
-async function start(t: TestContext, vectors: object, sections: Record<string, object> = {}) {
-  const cluster = await GrapeCluster.start(t, 3, { vectors, ...sections });
+async function start(t: TestContext, vectors: object) {
+  const cluster = await GrapeCluster.start(t, 3, { vectors });
   const [follower = ""] = cluster.running.others(await cluster.running.leader());
   return { client: cluster.client(follower) };
 }
 
 testApiContract(start);
 testOperations(start);
-testTenants(start);
+// Finding the leader would need a credential.
+testTenants(async (t, vectors, sections) => ({
+  client: (await GrapeCluster.start(t, 3, { vectors, ...sections })).client("node-2"),
+}));
 testAgainstModel(start);
 testLargeCollection(start);
