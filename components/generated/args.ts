@@ -1278,7 +1278,7 @@ export interface VectorsArgs {
   maxCollections?: Input<number>;
   /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. Apply mode: hot. Since 0.1.0. */
   compression?: Input<boolean>;
-  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. After a change, replicas are added or removed in the background. Deletes data if lowered: replicas of each shard. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
+  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background. Deletes data if lowered: replicas of each shard. Range: 1 to 7. Unit: copies. Apply mode: hot. Since 0.1.0. */
   replicationFactor?: Input<number>;
   /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". Apply mode: hot. Since 0.1.0. */
   readConsistency?: Input<"one" | "quorum" | "all">;
@@ -1323,7 +1323,7 @@ export interface VectorsWritesArgs {
 
 /** How Weaviate splits collections between members. A single node has one shard per collection. */
 export interface VectorsShardsArgs {
-  /** Shards of a new collection. Existing collections keep theirs. Every search queries all shards, so raise it only if a collection may outgrow one member and there will be more members than replicas. Default: 1. Range: 1 to 1024. Unit: shards. Apply mode: hot. Since 0.1.0. */
+  /** Shards of a new collection. Existing collections keep theirs. Every search queries all shards. If there will be more members than replicas, set it to the number of members, so that a collection spreads over all of them. Default: 1. Range: 1 to 1024. Unit: shards. Apply mode: hot. Since 0.1.0. */
   count?: Input<number>;
   /** @deprecated Retired, and has no effect: shards are never split, and only the memory and disk limits apply. Replacement: vectors.shards.count. */
   sizeLimit?: Input<string>;
@@ -1331,7 +1331,7 @@ export interface VectorsShardsArgs {
   compression?: Input<boolean>;
 }
 
-/** The index of the vectors. If `type`, `quantization`, `hnsw.m` or `hnsw.ef_construction` changes, a single node rebuilds its graphs in the background. Weaviate applies them only to new collections. */
+/** The index of the vectors. If `type`, `quantization`, `hnsw.m` or `hnsw.ef_construction` changes, all collections are rebuilt in the background, one at a time. On Weaviate, the old and the new graph must fit into memory together. */
 export interface VectorsIndexArgs {
   /** The kind of index. `hnsw` searches a graph in memory, and is fast and approximate. `flat` reads every vector from disk, and is exact. Default: "hnsw". Apply mode: hot. Since 0.1.0. */
   type?: Input<"hnsw" | "flat">;
@@ -1341,7 +1341,7 @@ export interface VectorsIndexArgs {
   pqSegments?: Input<number>;
   /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. Apply mode: hot. Since 0.1.0. */
   rebuildThreshold?: Input<number>;
-  /** @deprecated Retired, and has no effect: parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores. */
+  /** Threads that build a graph. The default is the number of cores minus one, and at most 8. Weaviate uses all cores. Range: 1 to 256. Unit: threads. Apply mode: hot. Since 0.1.0. */
   constructionThreads?: Input<number>;
   hnsw?: Input<VectorsIndexHnswArgs>;
 }

@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
-import { toChunks } from "../../node-runtime/workloads/vectors/weaviate/object-store.ts";
+import { toChunks } from "../../node-runtime/workloads/vectors/chunks.ts";
 import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
 import { timed, until } from "../support/until.ts";
 import { ensureReleasedPackage } from "../upgrade/released-package.ts";

@@ -86,7 +86,7 @@ test("a collection with a corrupted document keeps its class, and the health say
   await configure(cluster, { hnsw: { m: 8 } });
   await until("the health is degraded", 60_000, async () => {
     const health = JSON.stringify((await cluster.running.request("node-1", "/api/v1/health/detailed")).body);
-    assert.match(health, /collection default cannot be rebuilt: no replica has the document/);
+    assert.match(health, /collection default cannot be rebuilt: documents are lost/);
     return true;
   });
   assert.equal((await client.send("GET", "collections/default")).body["status"], "rebuilding");

@@ -106,7 +106,8 @@ export class Capacity {
     }
     if (needed.memoryBytes > 0 && memoryBytes + needed.memoryBytes > index.memoryBudget) {
       const figures = `the index uses ${formatSize(memoryBytes)} of its ${formatSize(index.memoryBudget)} of memory, and this write needs ${formatSize(needed.memoryBytes)} more`;
-      const advice = "raise resources.limits.memory, set vectors.index.quantization to binary, or delete documents";
+      const advice =
+        "raise resources.limits.memory, delete documents, or set vectors.index.quantization to binary and wait for the rebuild";
       shortages.push({ reason: "memory", detail: `${figures}; ${advice}` });
     }
     if (needed.storedBytes > 0 && storedBytes + needed.storedBytes > maxStoredBytes) {

@@ -2,10 +2,12 @@
 import { ApiProblem } from "../../http/problem.ts";
 import { parseReference } from "../../store/offloaded-store.ts";
 import type { Compare, Operation, TxnResult } from "../../store/store.ts";
+import { toChunks } from "./chunks.ts";
 import type { StoredCollection } from "./collections.ts";
 import type { VectorContext } from "./context.ts";
 import { collectionKey, decodeDocument, documentKey } from "./layout.ts";
 import { collectionDeleted } from "./problems.ts";
+import { hasFilter, restrictFilter, type Scope } from "./scope.ts";
 import type { Collection, Filter } from "./types.ts";
 
 export type CurrentDocument = ReturnType<typeof decodeDocument>;
@@ -46,7 +48,7 @@ export class DocumentStore {
     ids: readonly string[],
   ): AsyncGenerator<{ id: string; revision: number; document: CurrentDocument | null }, void> {
     const { store } = this.#deps;
-    for (const part of slice(ids, documentsPerRead)) {
+    for (const part of toChunks(ids, documentsPerRead)) {
       const { results } = await store.txn({
         then: part.map((id) => ({ operation: "get", key: documentKey(uid, id) })),
       });
@@ -64,17 +66,27 @@ export class DocumentStore {
     }
   }
 
-  /** Yields pages of the IDs that match in the search index. The documents may have changed when they are read. */
-  async *listIds({ uid }: Collection, filter: Filter | null, signal: AbortSignal): AsyncGenerator<string[], void> {
+  /** Yields pages of the matches in the search index. The documents may have changed when they are read. */
+  async *listRevisions(
+    scope: Scope,
+    { uid }: Collection,
+    filter: Filter | null,
+    signal: AbortSignal,
+  ): AsyncGenerator<{ id: string; revision: number }[], void> {
     const { barrier, engine, settings } = this.#deps;
     await barrier.pass("quorum", () => signal);
+    const query = { uid, filter: restrictFilter(scope, filter), hidesIds: hasFilter(scope), limit: 10_000 };
     for (let after: string | undefined = ""; after !== undefined;) {
       signal.throwIfAborted();
-      const query = { uid, filter, after, limit: 10_000, deadline: Date.now() + settings().requestTimeout };
-      const ids: string[] = (await engine.listRevisions(query)).map(({ id }) => id);
-      yield ids;
-      after = ids.at(-1);
+      const deadline = Date.now() + settings().requestTimeout;
+      const page: { id: string; revision: number }[] = await engine.listRevisions({ ...query, after, deadline });
+      yield page;
+      after = page.at(-1)?.id;
     }
+  }
+
+  async *listIds(...args: Parameters<DocumentStore["listRevisions"]>): AsyncGenerator<string[], void> {
+    for await (const page of this.listRevisions(...args)) yield page.map(({ id }) => id);
   }
 
   /** Commits changes whatever the documents are now. */
@@ -99,7 +111,7 @@ export class DocumentStore {
     signal?: AbortSignal,
     conflicts = 0,
   ): AsyncGenerator<Commit, void> {
-    for (const part of slice(ids, this.#deps.settings().writes.transactionSize)) {
+    for (const part of toChunks(ids, this.#deps.settings().writes.transactionSize)) {
       const changes: Change[] = [];
       for await (const { id, revision, document } of this.read(collection, part)) {
         const value = plan(id, document);
@@ -121,7 +133,7 @@ export class DocumentStore {
           );
         }
         // Halving isolates a document that changes often.
-        for (const half of slice(chunkIds, Math.ceil(chunkIds.length / 2))) {
+        for (const half of toChunks(chunkIds, Math.ceil(chunkIds.length / 2))) {
           yield* this.rewrite(collection, half, plan, signal, conflicts + 1);
         }
       }
@@ -159,8 +171,4 @@ export class DocumentStore {
     }
     if (chunk.length > 0) yield chunk;
   }
-}
-
-export function* slice<Item>(items: readonly Item[], size: number): Generator<Item[]> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }

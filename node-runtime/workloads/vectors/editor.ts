@@ -2,15 +2,16 @@
 import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Compare, Operation, TxnResult } from "../../store/store.ts";
+import { toChunks } from "./chunks.ts";
 import type { StoredCollection } from "./collections.ts";
-import { type CurrentDocument, type Plan, slice } from "./document-store.ts";
+import { type CurrentDocument, type Plan } from "./document-store.ts";
 import { parseMetadata } from "./input/metadata.ts";
 import type { MetadataUpdate, Selection } from "./input/selection.ts";
 import { documentKey, encodeDocument } from "./layout.ts";
 import { matchesFilter } from "./match-filter.ts";
 import { invalidBody } from "./problems.ts";
-import { hasFilter, mayRead, mayWrite, outsideFilter, restrictFilter, type Scope } from "./scope.ts";
-import type { Collection, Filter } from "./types.ts";
+import { hasFilter, mayRead, mayWrite, outsideFilter, type Scope } from "./scope.ts";
+import type { Filter } from "./types.ts";
 import { explainFailure, type WriterDeps } from "./writer.ts";
 
 interface EditorDeps extends WriterDeps {
@@ -26,8 +27,6 @@ interface Edit {
   readonly plan: Plan;
   readonly signal: AbortSignal;
 }
-
-const maxDeletePasses = 3;
 
 export class Editor {
   readonly #deps: EditorDeps;
@@ -47,7 +46,7 @@ export class Editor {
     const { collections, documents, capacity, engine, barrier, metrics, quotas, now } = this.#deps;
     const collection = await collections.resolve(scope, name);
     if (collection === undefined) return 0;
-    engine.requireWritable?.(collection.uid);
+    engine.requireWritable?.(collection.uid, hasFilter(scope));
     const edit = this.#prepare(scope, collection, selection, signal, (id, document) =>
       encodeDocument({ ...document, metadata: applyUpdate(scope, id, document, update) }),
     );
@@ -119,7 +118,7 @@ export class Editor {
       list: () =>
         "ids" in selection
           ? [[...new Set(selection.ids)]]
-          : this.#deps.documents.listIds(collection, restrictFilter(scope, filter), signal),
+          : this.#deps.documents.listIds(scope, collection, filter, signal),
       plan: (id, document) => {
         if (document === null || !mayRead(scope, document.fields) || !matchesFilter(filter, document.fields, "some"))
           return undefined;
@@ -145,53 +144,29 @@ export class Editor {
     return changes;
   }
 
-  /** Reads no document. One that is rewritten during a pass may no longer match, so it is left to the next pass. */
-  async #deleteMatching(collection: Collection, filter: Filter, signal: AbortSignal): Promise<number> {
-    let total = 0;
-    for (let pass = 0; pass < maxDeletePasses; pass += 1) {
-      const { matched, deleted } = await this.#deletePass(collection, filter, signal);
-      total += deleted;
-      if (deleted === matched) break;
-    }
-    return total;
-  }
-
-  async #deletePass(
-    { uid }: Collection,
-    filter: Filter,
-    signal: AbortSignal,
-  ): Promise<{ matched: number; deleted: number }> {
-    const { barrier, engine, revisionShift } = this.#deps;
-    await barrier.pass("quorum", () => signal);
-    let [matched, deleted] = [0, 0];
-    for (let after: string | undefined = ""; after !== undefined;) {
-      const query = { uid, filter, after, limit: 10_000, deadline: Date.now() + this.#deps.settings().requestTimeout };
-      const matches: { id: string; revision: number }[] = await engine.listRevisions(query);
-      for (const chunk of slice(matches, this.#deps.settings().writes.transactionSize)) {
+  /** Reads only the documents that have changed since the index listed them. */
+  async #deleteMatching(collection: StoredCollection, filter: Filter, signal: AbortSignal): Promise<number> {
+    const { documents, settings, store, revisionShift } = this.#deps;
+    const { plan } = this.#prepare(null, collection, { filter }, signal, () => null);
+    let deleted = 0;
+    for await (const page of documents.listRevisions(null, collection, filter, signal)) {
+      for (const chunk of toChunks(page, settings().writes.transactionSize)) {
         signal.throwIfAborted();
-        deleted += await this.#deleteUnchanged(
-          chunk.map(({ id, revision }) => ({ key: documentKey(uid, id), revision: revision + revisionShift() })),
-        );
+        const result = await store.txn({
+          compare: chunk.map(({ id, revision }): Compare => ({
+            key: documentKey(collection.uid, id),
+            target: "modRevision",
+            operator: "=",
+            value: revision + revisionShift(),
+          })),
+          then: chunk.map(({ id }): Operation => ({ operation: "delete", key: documentKey(collection.uid, id) })),
+        });
+        const ids = chunk.map(({ id }) => id);
+        for await (const commit of result.succeeded ? [{ result }] : documents.rewrite(collection, ids, plan, signal))
+          deleted += await this.#countDeleted(commit.result);
       }
-      matched += matches.length;
-      after = matches.at(-1)?.id;
     }
-    return { matched, deleted };
-  }
-
-  async #deleteUnchanged(documents: readonly { key: string; revision: number }[]): Promise<number> {
-    const result = await this.#deps.store.txn({
-      compare: documents.map(({ key, revision }): Compare => ({
-        key,
-        target: "modRevision",
-        operator: "=",
-        value: revision,
-      })),
-      then: documents.map(({ key }): Operation => ({ operation: "delete", key })),
-    });
-    if (result.succeeded || documents.length === 1) return this.#countDeleted(result);
-    const counts = await Promise.all(documents.map((document) => this.#deleteUnchanged([document])));
-    return counts.reduce((sum, count) => sum + count, 0);
+    return deleted;
   }
 
   async #countDeleted({ results, revision }: TxnResult): Promise<number> {

@@ -38,7 +38,7 @@ export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "dra
   /** Resolves when a write at this revision may be acknowledged. */
   awaitIndexed(revision: number): Promise<void>;
   /** @throws ApiProblem if the collection accepts no documents */
-  requireWritable?(uid: string): void;
+  requireWritable?(uid: string, hidesIds: boolean): void;
   /** @throws ApiProblem if the engine has rejected one of these documents, after {@link awaitIndexed} */
   requireAccepted?(uid: string, ids: readonly string[]): void;
   /** @returns a JSON array */

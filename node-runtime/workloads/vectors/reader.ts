@@ -16,7 +16,7 @@ interface ReaderDeps extends VectorContext {
   readonly monitor: Monitor;
 }
 
-type ReadOptions = Pick<ListQuery, "deadline" | "allowsStale">;
+type ReadOptions = Pick<ListQuery, "deadline" | "allowsStale" | "hidesIds">;
 
 type Level = ConsistencyLevel | undefined;
 
@@ -59,7 +59,7 @@ export class Reader {
     level: Level,
   ): Promise<{ documents: JsonParts; last: string | null }> {
     const { barrier, collections, engine } = this.#deps;
-    const query = { filter: restrictFilter(scope, filter), after, limit, ...this.#getOptions(level) };
+    const query = { filter: restrictFilter(scope, filter), after, limit, ...this.#getOptions(scope, level) };
     await barrier.pass(level);
     return collections.useIndexed(scope, name, async (indexed) =>
       indexed === undefined
@@ -70,7 +70,7 @@ export class Reader {
 
   async count(scope: Scope, name: string, filter: Filter | null, level: Level): Promise<number> {
     const { barrier, collections, engine } = this.#deps;
-    const query = { filter: restrictFilter(scope, filter), ...this.#getOptions(level) };
+    const query = { filter: restrictFilter(scope, filter), ...this.#getOptions(scope, level) };
     await barrier.pass(level);
     return collections.useIndexed(scope, name, async (indexed) =>
       indexed === undefined ? 0 : engine.count({ ...query, uid: indexed.collection.uid }),
@@ -78,7 +78,7 @@ export class Reader {
   }
 
   async listCollections(scope: Scope, level: Level): Promise<ScopedDescription[]> {
-    const options = this.#getOptions(level);
+    const options = this.#getOptions(scope, level);
     await this.#deps.barrier.pass(level);
     const descriptions: ScopedDescription[] = [];
     for (const stats of await this.#deps.monitor.refresh(true)) {
@@ -89,7 +89,7 @@ export class Reader {
 
   async getCollection(scope: Scope, name: string, level: Level): Promise<ScopedDescription> {
     const { barrier, collections, monitor } = this.#deps;
-    const options = this.#getOptions(level);
+    const options = this.#getOptions(scope, level);
     await barrier.pass(level);
     const all = await monitor.refresh(true);
     const uid = collections.findIndexed(scope, name)?.collection.uid;
@@ -108,8 +108,12 @@ export class Reader {
     return { ...describeCollection(stats), documents, vectors: null, size_bytes: null };
   }
 
-  #getOptions(level: Level): ReadOptions {
+  #getOptions(scope: Scope, level: Level): ReadOptions {
     const settings = this.#deps.settings();
-    return { deadline: Date.now() + settings.requestTimeout, allowsStale: allowsStale(level, settings) };
+    return {
+      deadline: Date.now() + settings.requestTimeout,
+      allowsStale: allowsStale(level, settings),
+      hidesIds: hasFilter(scope),
+    };
   }
 }

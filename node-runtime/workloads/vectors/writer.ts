@@ -60,7 +60,7 @@ export class Writer {
     const documents = batch.list();
     if (documents.length === 0) return batch.toResult(0);
 
-    engine.requireWritable?.(collection.uid);
+    engine.requireWritable?.(collection.uid, hasFilter(scope));
     const vectors = documents.filter((document) => document.vector !== null || needsEmbedding(document, collection));
     const bytes = documents.reduce((sum, document) => sum + estimateSize(document, collection), 0);
     const documentIds = documents.map(({ id }) => id);

@@ -167,11 +167,11 @@ const index = section(
       apply: "hot",
     }),
     constructionThreads: option(z.int().min(1).max(256).optional(), {
-      description: "Threads that build the index.",
+      description:
+        "Threads that build a graph. The default is the number of cores minus one, and at most 8. Weaviate uses all cores.",
       unit: "threads",
-      apply: "rolling",
+      apply: "hot",
       example: 8,
-      retired: { reason: "parallel inserts in usearch can leave vectors unreachable, and Weaviate uses all cores" },
     }),
     hnsw: hnsw.prefault({}),
   },

@@ -5,8 +5,6 @@ import { checkScalar } from "@quorumkit/schema/internal/workloads/vectors/filter
 import type { Scalar } from "../types.ts";
 import { describeValue, type FieldFault } from "./fields.ts";
 
-export { isDateField };
-
 const maxBytes = 64 * 1024;
 const maxDepth = 32;
 

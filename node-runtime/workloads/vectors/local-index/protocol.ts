@@ -51,9 +51,11 @@ export interface ListQuery {
   readonly deadline: number;
   /** Whether a replica that is catching up may respond. */
   readonly allowsStale?: boolean;
+  /** Whether an error must not name documents, because they may belong to another tenant. */
+  readonly hidesIds?: boolean;
 }
 
-export type CountQuery = Pick<ListQuery, "uid" | "filter" | "deadline" | "allowsStale">;
+export type CountQuery = Omit<ListQuery, "after" | "limit">;
 
 export interface IndexTotals {
   readonly documents: number;

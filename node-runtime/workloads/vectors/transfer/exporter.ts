@@ -6,7 +6,7 @@ import { decodeDocument, documentKey } from "../layout.ts";
 import { TimeSlice } from "../pacer.ts";
 import { collectionNotFound } from "../problems.ts";
 import { renderDocument } from "../render.ts";
-import { hasFilter, mayRead, restrictFilter, type Scope } from "../scope.ts";
+import { hasFilter, mayRead, type Scope } from "../scope.ts";
 import type { WriterDeps } from "../writer.ts";
 import { formatHeader, formatTrailer } from "./format.ts";
 
@@ -58,7 +58,7 @@ export class Exporter {
       return;
     }
     // A small tenant must not cause a read of the whole collection.
-    for await (const ids of documents.listIds(collection, restrictFilter(scope, null), signal)) {
+    for await (const ids of documents.listIds(scope, collection, null, signal)) {
       for await (const { id, document } of documents.read(collection, ids)) {
         if (document !== null && mayRead(scope, document.fields)) yield [id, document];
       }

@@ -2,8 +2,9 @@
 import { getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import type { WatchEvent } from "../../../store/store.ts";
 import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
+import { toChunks } from "../chunks.ts";
 import { collectionsPrefix, documentsPrefix, parseDocumentKey } from "../layout.ts";
-import { toChunks, type VersionedValue } from "./object-store.ts";
+import type { VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import type { AppliedChanges } from "./offloader.ts";
 import { toVersionedValue } from "./reconcile.ts";

@@ -2,6 +2,7 @@
 import { compareKeys } from "../../../store/keys.ts";
 import { getValueRevision } from "../../../store/offloaded-store.ts";
 import type { Store } from "../../../store/store.ts";
+import { toChunks } from "../chunks.ts";
 import { collectionsPrefix, decodeDocument, documentKey, type StoredDocument } from "../layout.ts";
 import type { CountQuery } from "../local-index/protocol.ts";
 import { matchesFilter } from "../match-filter.ts";
@@ -15,7 +16,7 @@ import { maxResults } from "./environment.ts";
 import { allOf, hasNegation, toFilters } from "./filters.ts";
 import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
-import { searchObjects, selectObjects, toChunks } from "./object-store.ts";
+import { searchObjects, selectObjects } from "./object-store.ts";
 import { readValue, readVersion, toUuid, type Version } from "./objects.ts";
 
 export interface ClassReaderDeps extends WeaviateDeps {

@@ -179,12 +179,12 @@ export class WeaviateEngine implements VectorEngine {
     });
   }
 
-  requireWritable(uid: string): void {
+  requireWritable(uid: string, hidesIds: boolean): void {
     const rejections = this.#deps.mirror.rejected.get(uid);
     if (rejections === undefined || rejections.size < maxRejections) return;
     throw vectorProblem(
       "index-unavailable",
-      `the collection accepts no writes, because ${describeRejections(rejections)}`,
+      `the collection accepts no writes, because ${describeRejections(rejections, hidesIds)}`,
     );
   }
 

@@ -1,8 +1,9 @@
 /** Reads and replaces the entries of particular revisions of documents in etcd. */
 import { getValueRevision } from "../../../store/offloaded-store.ts";
 import type { Compare, Entry, Operation, Store } from "../../../store/store.ts";
+import { toChunks } from "../chunks.ts";
 import { documentKey } from "../layout.ts";
-import { toChunks, type VersionedValue } from "./object-store.ts";
+import type { VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 
 /** Below etcd's limit for a request, at three bytes per character. A single document always fits. */

@@ -5,10 +5,11 @@ import { setProgress } from "../../../common/progress.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { formatReference, importKey } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
+import { toChunks } from "../chunks.ts";
 import { documentKey, documentsPrefix, parseDocumentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import { readEntries } from "./entries.ts";
-import { toChunks, type VersionedValue } from "./object-store.ts";
+import type { VersionedValue } from "./object-store.ts";
 import type { DocumentDeps } from "./reconcile.ts";
 import { putOrReject } from "./rejections.ts";
 

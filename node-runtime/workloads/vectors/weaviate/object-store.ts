@@ -1,5 +1,6 @@
 /** Writes, deletes and reads the objects of documents. Every operation is idempotent. */
 import { digestValue } from "../../../store/offloaded-store.ts";
+import { toChunks } from "../chunks.ts";
 import { decodeDocument } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import * as classes from "./classes.ts";
@@ -48,10 +49,6 @@ export const objectsPerCall = 100;
 /** With its terms and keywords, an object can be 100 times as large as its document. Weaviate indexes this much in seconds. */
 const bytesPerWrite = 2 * 1024 * 1024;
 const timeoutMilliseconds = 60_000;
-
-export function* toChunks<Item>(items: readonly Item[], size = objectsPerCall): Generator<Item[]> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
-}
 
 /** Reads one replica of each shard. By default, the results have only what `readVersion` needs. */
 export async function searchObjects(

@@ -1,6 +1,7 @@
 /** The searches, lists and counts of the Weaviate engine. */
 import { isDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
+import { toChunks } from "../chunks.ts";
 import { countListed } from "../count.ts";
 import type { CountQuery, IndexQuery, ListQuery } from "../local-index/protocol.ts";
 import { Pacer } from "../pacer.ts";
@@ -8,7 +9,6 @@ import { vectorProblem } from "../problems.ts";
 import { DocumentList, renderDocument } from "../render.ts";
 import type { DocumentView, Filter } from "../types.ts";
 import { listVersions } from "./listing.ts";
-import { toChunks } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import { ClassReader, type ClassReaderDeps } from "./class-reader.ts";
 import { describeRejections } from "./rejections.ts";
@@ -62,7 +62,7 @@ export class Queries {
     if (rejections === undefined) return this.#open(query, false);
     throw vectorProblem(
       "index-unavailable",
-      `the result could be incomplete, because ${describeRejections(rejections)}`,
+      `the result could be incomplete, because ${describeRejections(rejections, query.hidesIds)}`,
     );
   }
 

@@ -8,13 +8,14 @@ import { isDeepStrictEqual } from "node:util";
 import { formatSize } from "../../../common/format-size.ts";
 import { parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
+import { toChunks } from "../chunks.ts";
 import { checkDisk } from "../capacity.ts";
 import { documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import { firstCopyGeneration, latestFormat, needsRebuild } from "./classes.ts";
 import type { Counts } from "./counts.ts";
 import { readEntries } from "./entries.ts";
-import { type ClassCopy, ObjectStore, toChunks, type VersionedValue } from "./object-store.ts";
+import { type ClassCopy, ObjectStore, type VersionedValue } from "./object-store.ts";
 import { type DocumentDeps, Reconciler, toExpected, toVersionedValue } from "./reconcile.ts";
 import { formatKey } from "./records.ts";
 import type { Topology } from "./topology.ts";
@@ -183,8 +184,7 @@ export class Rebuilder {
       uid,
       offloaded.filter((_, at) => values[at] === undefined),
     );
-    if (lost !== undefined)
-      throw new Blocked(`no replica has the document ${JSON.stringify(lost.id)}; POST /admin/cluster/repair lists all`);
+    if (lost !== undefined) throw new Blocked("documents are lost; POST /admin/cluster/repair lists them");
     return [
       ...documents.filter((each) => !offloaded.includes(each)),
       ...offloaded.flatMap((each, at) => (values[at] === undefined ? [] : { ...each, value: values[at] })),

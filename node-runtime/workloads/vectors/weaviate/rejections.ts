@@ -83,7 +83,8 @@ export async function planMarkerCleanup({ store, mirror }: WeaviateDeps): Promis
   return operations;
 }
 
-export function describeRejections(rejections: Rejections): string {
+export function describeRejections(rejections: Rejections, hidesIds = false): string {
+  if (hidesIds) return "some documents of the collection cannot be indexed";
   const ids = [...rejections.keys()].slice(0, maxRejections).map((id) => JSON.stringify(id));
   const more = rejections.size > ids.length ? ` and ${rejections.size - ids.length} more` : "";
   const [cause = ""] = rejections.values();

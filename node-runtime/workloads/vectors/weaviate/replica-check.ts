@@ -1,11 +1,11 @@
 /** Compares one collection in this member's Weaviate with etcd. An instance reads from its own replicas if it has them. */
 import { getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
+import { toChunks } from "../chunks.ts";
 import { documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
 import { readLatest } from "./entries.ts";
-import { toChunks } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import { type DocumentDeps, toVersionedValue } from "./reconcile.ts";
 

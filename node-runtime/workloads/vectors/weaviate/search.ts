@@ -1,5 +1,6 @@
 /** Runs one search in Weaviate, and renders the results. */
 import type { JsonParts } from "../../../http/send-json.ts";
+import { toChunks } from "../chunks.ts";
 import { toScores } from "../distance.ts";
 import { decodeDocument, readContent, toBytes } from "../layout.ts";
 import type { IndexQuery } from "../local-index/protocol.ts";
@@ -14,7 +15,7 @@ import { displacedBucket } from "./duplicates.ts";
 import { containsAny, selectIds } from "./filters.ts";
 import { tokenizeFormat2 } from "./format-2-tokenizer.ts";
 import type { Filters, SearchRequest } from "./generated/messages.ts";
-import { objectsPerCall, toChunks } from "./object-store.ts";
+import { objectsPerCall } from "./object-store.ts";
 import { joinKeywords, readProperty, readValue } from "./objects.ts";
 import { getOrder, type Match, type ClassReader, selectLatest } from "./class-reader.ts";
 
