@@ -70,7 +70,7 @@ test("each distance belongs to the returned vector while documents are added and
 });
 
 test("of 100,000 vectors from concurrent batches, no more are unreachable than in a serially built graph", async (t) => {
-  const { client } = await start(t);
+  const { client } = await start(t, { index: { hnsw, construction_threads: 2 } });
   const { documents } = batchOf(0, 100_000);
   for (let first = 0; first < documents.length; first += 4_000) {
     const batches = [first, first + 2_000].map((at) => ({ documents: documents.slice(at, at + 2_000) }));
