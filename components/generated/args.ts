@@ -1341,7 +1341,7 @@ export interface VectorsIndexArgs {
   pqSegments?: Input<number>;
   /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. Apply mode: hot. Since 0.1.0. */
   rebuildThreshold?: Input<number>;
-  /** Threads that build a graph. The default is the number of cores minus one, and at most 8. Weaviate uses all cores. Range: 1 to 256. Unit: threads. Apply mode: hot. Since 0.1.0. */
+  /** Threads that build a graph. The default is the number of cores, and at most 8. Weaviate uses all cores. Range: 1 to 256. Unit: threads. Apply mode: hot. Since 0.1.0. */
   constructionThreads?: Input<number>;
   hnsw?: Input<VectorsIndexHnswArgs>;
 }

@@ -32,8 +32,6 @@ export function vectorSettings(config: NodeConfig) {
   const resultCacheBytes = cache.queryResults && !usesWeaviate(config) ? cacheBytes(cache.queries, cache.metadata) : 0;
   const { m, efConstruction, efSearch } = index.hnsw;
   const memoryBudget = computeIndexBudget(memory);
-  // One core is left for the thread that serves HTTP.
-  const defaultThreads = Math.max(1, Math.min(8, availableParallelism() - 1));
   return {
     ...unconverted,
     dataDirectory: config.storage.dataDir,
@@ -55,8 +53,9 @@ export function vectorSettings(config: NodeConfig) {
     index: {
       shape: index.type === "flat" ? null : { m, efConstruction, binary: index.quantization === "binary" },
       rebuildThreshold: index.rebuildThreshold,
-      searchThreads: search.threads ?? defaultThreads,
-      constructionThreads: index.constructionThreads ?? defaultThreads,
+      // One core is left for the thread that serves HTTP.
+      searchThreads: search.threads ?? Math.max(1, Math.min(8, availableParallelism() - 1)),
+      constructionThreads: index.constructionThreads ?? Math.min(8, availableParallelism()),
       /** Bytes for all graphs together. */
       memoryBudget: usesWeaviate(config) ? weaviateGraphShare * memoryBudget : memoryBudget,
       pageCacheBytes: cacheBytes(cache.metadata, cache.queries),

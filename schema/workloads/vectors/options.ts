@@ -168,7 +168,7 @@ const index = section(
     }),
     constructionThreads: option(z.int().min(1).max(256).optional(), {
       description:
-        "Threads that build a graph. The default is the number of cores minus one, and at most 8. Weaviate uses all cores.",
+        "Threads that build a graph. The default is the number of cores, and at most 8. Weaviate uses all cores.",
       unit: "threads",
       apply: "hot",
       example: 8,
