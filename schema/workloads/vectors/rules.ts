@@ -120,15 +120,20 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     id: "two-replicas-tolerate-no-failure",
     severity: "warning",
     description: "vectors.replication_factor should not be 2, because a write needs a majority of the replicas.",
-    reads: ["system", "consensus.mode", "vectors.replicationFactor", "vectors.weaviate"],
-    check: ({ system, consensus, vectors: { replicationFactor, weaviate } }) =>
-      violationIf(system === "grape" && weaviate.enabled && consensus.mode === "managed" && replicationFactor === 2, {
+    reads: ["system", "vectors.replicationFactor"],
+    check: ({ system, vectors: { replicationFactor } }) =>
+      violationIf(system === "grape" && replicationFactor === 2, {
         path: "vectors.replicationFactor",
         message:
-          "a write needs both of 2 replicas, so writes to all collections stop while one member is down, also in each rolling update",
+          "Weaviate needs both of 2 replicas for a write, so writes to all collections stop while one member is down, also in each rolling update",
         want: "3",
       }),
-    counterexample: { system: "grape", members: 3, vectors: { replication_factor: 2 } },
+    counterexample: {
+      system: "grape",
+      members: 3,
+      target: { kind: "compose" },
+      vectors: { replication_factor: 2, weaviate: { enabled: false } },
+    },
   },
   {
     id: "weaviate-traffic-is-unencrypted",

@@ -71,6 +71,7 @@ test("finds each checked option at the right position in a node's file", () => {
       "vectors.replication_factor",
       "vectors.cache.metadata",
       "vectors.cache.queries",
+      "vectors.index.construction_threads",
       "vectors.search.threads",
       "artifacts.replication_factor",
       "artifacts.retention.keep_versions",
