@@ -46,7 +46,7 @@ export async function measureScaleOut(
   program: string,
 ): Promise<{ dataset: string; servers: Record<string, Record<string, number>> }> {
   Object.assign(process.env, await ensureNeeds(["etcd", "weaviate"]));
-  const dataset = generateVectors(40_000, 200, 1_536);
+  const dataset = generateVectors(20_000, 200, 1_536);
   const three = await measureMembers(3, dataset, program);
   const five = await measureMembers(5, dataset, program);
   return {

@@ -17,6 +17,7 @@ const runs: Record<string, { load: () => Dataset | Promise<Dataset>; targets: ty
   clustered: { load: () => generateVectors(100_000, 200), targets: allTargets },
   sentences: { load: () => embedSentences(20_000), targets: allTargets },
   uniform: { load: () => generateVectors(20_000, 0), targets: [node, binary] },
+  small: { load: () => generateVectors(30_000, 200), targets: [node, measureCluster] },
   million: { load: () => generateVectors(1_000_000, 2_000), targets: [node] },
 };
 
