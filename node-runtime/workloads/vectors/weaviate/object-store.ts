@@ -3,17 +3,16 @@ import { digestValue } from "../../../store/offloaded-store.ts";
 import { toChunks } from "../chunks.ts";
 import { decodeDocument } from "../layout.ts";
 import type { Collection } from "../types.ts";
-import * as classes from "./classes.ts";
-import { RestError, type WeaviateClient } from "./client.ts";
+import { type ClassSettings, toClassName } from "./classes.ts";
+import type { WeaviateClient } from "./client.ts";
+import { createClass } from "./create-class.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { bucketCapacity, displace, displacedBucket, getDisplacement, getRadius, toBucket } from "./duplicates.ts";
+import { placeVectors } from "./duplicates.ts";
 import { containsAny, selectIds } from "./filters.ts";
 import type { BatchObject, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import {
   measureObject,
-  type Position,
-  readProperty,
   readValue,
   readVersion,
   toObject,
@@ -78,47 +77,20 @@ export class ObjectStore {
   /** The names of the instances that were down during a write. The reader removes them. */
   readonly skipped = new Set<string>();
   readonly #deps: WeaviateDeps;
-  readonly #class: classes.ClassSettings | undefined;
+  readonly #class: ClassSettings | undefined;
   /** The names of the classes that are known to exist. */
   readonly #existing = new Set<string>();
 
   /** @param fixedClass default: the current class of each collection */
-  constructor(deps: WeaviateDeps, fixedClass?: classes.ClassSettings) {
+  constructor(deps: WeaviateDeps, fixedClass?: ClassSettings) {
     this.#deps = deps;
     this.#class = fixedClass;
   }
 
-  /** A class starts with the replicas that the running instances can hold. The others are added later. */
   async ensureClass(collection: Collection): Promise<void> {
-    const { uid } = collection;
-    if (this.#existing.has(this.#getName(uid))) return;
-    const { pool, mirror, settings } = this.#deps;
-    const { index, search, weaviate } = settings();
-    const candidates = pool.expected.filter(({ name, state }) => state === "active" && pool.readiness(name) !== "down");
-    const factor = Math.max(1, Math.min(weaviate.replicationFactor, candidates.length));
-    const name = await pool.use(async (client) => {
-      if (!mirror.classes.has(uid) && (await client.findClass(this.#getName(uid))) === undefined) {
-        // This instance's schema may be behind, and the list comes from Weaviate's leader.
-        if (!(await client.listClasses()).some((each) => each.class === classes.toClassName(uid, 0))) {
-          const generation = mirror.format < classes.latestFormat ? 0 : 1;
-          await mirror.registerClass(uid, { generation, shape: index.shape, shards: weaviate.shards });
-        }
-      }
-      const [target, name] = [this.#getClass(uid), this.#getName(uid)];
-      let definition = await client.findClass(name);
-      if (definition === undefined) {
-        const created = classes.defineClass(collection, target, { factor, ef: search.ef });
-        await client.rest("POST", "schema", created).catch((error: unknown) => {
-          if (!(error instanceof RestError && error.message.includes("already exists"))) throw error;
-        });
-      }
-      if (!classes.spreadsDuplicates(target) || definition?.vectorConfig !== undefined) return name;
-      definition = await client.rest<classes.ClassDefinition>("GET", `schema/${name}`);
-      if (definition.vectorConfig === undefined)
-        await client.rest("PUT", `schema/${name}`, classes.addExactIndex(definition, collection));
-      return name;
-    });
-    this.#existing.add(name);
+    if (this.#existing.has(this.#getName(collection.uid))) return;
+    const getClass = (): ClassSettings => this.#getClass(collection.uid);
+    this.#existing.add(await this.#deps.pool.use((client) => createClass(this.#deps, client, collection, getClass)));
   }
 
   put(collection: Collection, documents: readonly VersionedValue[]): Promise<void> {
@@ -250,17 +222,18 @@ export class ObjectStore {
     }
   }
 
-  #getClass(uid: string): classes.ClassSettings {
+  #getClass(uid: string): ClassSettings {
     return this.#class ?? this.#deps.mirror.getClass(uid);
   }
 
   #getName(uid: string): string {
-    return classes.toClassName(uid, this.#getClass(uid).generation);
+    return toClassName(uid, this.#getClass(uid).generation);
   }
 
   async #withCopy({ uid }: Collection, write: (store: ObjectStore) => Promise<void>): Promise<void> {
     const { copy } = this;
-    if (copy?.uid !== uid || copy.hasFailed || copy.objects.#getName(uid) === this.#getName(uid)) return write(this);
+    if (copy?.uid !== uid || copy.objects.#getName(uid) === this.#getName(uid)) return write(this);
+    if (copy.hasFailed && !copy.isRequired) return write(this);
     const [own, copied] = await Promise.allSettled([write(this), write(copy.objects)]);
     // The caller then repeats the write, or records that it was rejected.
     if (own.status === "rejected") throw own.reason;
@@ -275,7 +248,9 @@ export class ObjectStore {
       await this.ensureClass(collection);
       const [target, name] = [this.#getClass(uid), this.#getName(uid)];
       const decoded = chunk.map((version) => ({ version, document: decodeDocument(version.value) }));
-      const positions = await this.#placeVectors(collection, target, decoded);
+      const positions = await placeVectors(collection, target, decoded, (request) =>
+        this.#deps.pool.use((client) => searchObjects(client, name, request)),
+      );
       let batch: BatchObject[] = [];
       let bytes = 0;
       for (const [at, { version, document }] of decoded.entries()) {
@@ -287,38 +262,6 @@ export class ObjectStore {
         [batch, bytes] = [[], 0];
       }
     }
-  }
-
-  /** Displaces the vectors whose buckets are full. */
-  async #placeVectors(
-    { uid, distance, dimension }: Collection,
-    target: classes.ClassSettings,
-    documents: readonly { version: Version; document: { vector: Float32Array | null } }[],
-  ): Promise<(Position | undefined)[]> {
-    if (target.shape === null || !classes.spreadsDuplicates(target)) return [];
-    const radius = getRadius(distance, target.shape);
-    const displacement = getDisplacement(radius, dimension, target.shape);
-    const buckets = documents.map(({ document: { vector } }) => vector && toBucket(vector, distance, radius));
-    const distinct = [...new Set(buckets.filter((bucket) => bucket !== null))];
-    if (distinct.length === 0) return [];
-    const request = {
-      filters: containsAny("bucket", distinct),
-      limit: 4 * bucketCapacity * distinct.length,
-      properties: { non_ref_properties: ["bucket", "key"] },
-    };
-    const name = classes.toClassName(uid, target.generation);
-    const stored = await this.#deps.pool.use((client) => searchObjects(client, name, request));
-    // By ID, so that a document keeps its place if it is written again.
-    const occupants = new Map(distinct.map((bucket) => [bucket, new Set<string>()]));
-    for (const result of stored) occupants.get(readProperty(result, "bucket"))?.add(readVersion(result).id);
-    return documents.map(({ version, document: { vector } }, at) => {
-      const bucket = buckets[at] ?? "";
-      const ids = occupants.get(bucket);
-      if (vector === null || ids === undefined) return undefined;
-      if (ids.size < bucketCapacity) ids.add(version.id);
-      if (ids.has(version.id)) return { bucket };
-      return { bucket: displacedBucket, displaced: displace(vector, displacement, toUuid(version)) };
-    });
   }
 
   async #putObjects(className: string, objects: BatchObject[]): Promise<void> {

@@ -27,9 +27,9 @@ export function toExpected({ id, revision, value }: VersionedValue): ExpectedVal
   return { id, revision, digest: parseReference(value)?.digest ?? digestValue(value) };
 }
 
-/** If a repair has to write more documents again, the graph is probably split, and only a rebuild joins it. */
+/** If more vectors are unreachable, the graph is probably split, and only a rebuild joins it. */
 const splitShare = 0.02;
-const minSplitRewrites = 100;
+const minSplitVectors = 100;
 
 export class Reconciler {
   readonly #deps: WeaviateDeps;
@@ -98,17 +98,13 @@ export class Reconciler {
     signal: AbortSignal,
   ): Promise<{ checked: number; repaired: number; lost: Version[] }> {
     const result = { checked: 0, repaired: await this.deleteObsolete(collection, signal), lost: [] as Version[] };
-    let rewrites = 0;
+    let unreachable = 0;
     for await (const { entries } of pagesWithPrefix(this.#deps.store, documentKey(collection.uid))) {
       // Documents that are still on their way to Weaviate need no repair.
       const recent = entries.filter(({ value }) => parseReference(value) === undefined);
       await this.#deps.mirror.awaitApplied(Math.max(0, ...recent.map(getValueRevision)), signal);
-      const { repaired, lost } = await this.repairDocuments(
-        collection,
-        entries.map(toVersionedValue),
-        signal,
-        suspects,
-      );
+      const page = await this.repairDocuments(collection, entries.map(toVersionedValue), signal, suspects);
+      const { repaired, lost } = page;
       result.checked += entries.length;
       result.repaired += repaired.length;
       result.lost.push(...lost);
@@ -116,9 +112,9 @@ export class Reconciler {
       const rewritten = await readLatest(this.#deps.store, collection.uid, repaired);
       const documents = rewritten.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
       if (documents.length > 0) await this.repairDocuments(collection, documents, signal, suspects);
-      rewrites += repaired.length;
+      unreachable += page.unreachable;
     }
-    if (rewrites > Math.max(minSplitRewrites, splitShare * result.checked))
+    if (unreachable > Math.max(minSplitVectors, splitShare * result.checked))
       await this.#deps.mirror.updateClass(collection.uid, () => ({ isSplit: true }));
     return result;
   }
@@ -132,7 +128,7 @@ export class Reconciler {
     documents: readonly VersionedValue[],
     signal: AbortSignal,
     suspects: readonly WeaviateClient[] = [],
-  ): Promise<{ repaired: Version[]; lost: Version[] }> {
+  ): Promise<{ repaired: Version[]; lost: Version[]; unreachable: number }> {
     const { store, pool, mirror, settings } = this.#deps;
     signal.throwIfAborted();
     const expected = documents.map(toExpected);
@@ -141,6 +137,7 @@ export class Reconciler {
     );
     if (copies.length === 0) throw new Error("no Weaviate instance is ready");
     const [incomplete, absent]: [VersionedValue[], Version[]] = [[], []];
+    let unreachable = 0;
     for (const [at, document] of documents.entries()) {
       // The offloader retries these.
       if (mirror.isRejected(collection.uid, document.id)) continue;
@@ -148,11 +145,11 @@ export class Reconciler {
       const object = found.find(Boolean);
       const value = parseReference(document.value) === undefined ? document.value : object?.value;
       if (value === undefined) absent.push(document);
-      else if (
-        !found.every((each) => each?.isIndexed) ||
-        !(await this.#isReachable(collection, document, object?.vector, suspects))
-      )
+      else if (!found.every((each) => each?.isIndexed)) incomplete.push({ ...document, value });
+      else if (!(await this.#isReachable(collection, document, object?.vector, suspects))) {
         incomplete.push({ ...document, value });
+        unreachable += 1;
+      }
       signal.throwIfAborted();
     }
     if (incomplete.length > 0) {
@@ -160,7 +157,7 @@ export class Reconciler {
       await mirror.awaitApplied(await replaceValues(store, collection.uid, incomplete, ({ value }) => value), signal);
     }
     const replaced = await this.#selectObsolete(collection, absent);
-    return { repaired: incomplete, lost: absent.filter((version) => !replaced.includes(version)) };
+    return { repaired: incomplete, unreachable, lost: absent.filter((version) => !replaced.includes(version)) };
   }
 
   async #isReachable(
