@@ -95,3 +95,19 @@ test("a collection with a corrupted document keeps its class, and the health say
   await cluster.untilRepaired("node-1");
   await assertFound(client, seedsOf(0, 20));
 });
+
+test("writes that coincide with updates of their class are indexed completely", async (t) => {
+  const cluster = await GrapeCluster.start(t, 1);
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 10));
+  const weaviate = await cluster.connectWeaviate("node-1");
+  const [definition = assert.fail()] = await weaviate.listClasses();
+  const writers = new Writers(t, () => [client], 2, 0);
+  // Each update makes the shard read-only for a moment, as a change of `ef_search` does.
+  for (let update = 0; update < 100; update += 1) await weaviate.rest("PUT", `schema/${definition.class}`, definition);
+  const acknowledged = await writers.stop();
+  await cluster.untilOffloaded("node-1");
+  t.diagnostic(`${acknowledged.length} documents`);
+  assert.equal((await listAll(client, { seed: { $gte: 0 } })).length, 10 + acknowledged.length);
+  assert.equal((await cluster.repair("node-1")).repaired, 0);
+});

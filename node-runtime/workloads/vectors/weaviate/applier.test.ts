@@ -38,6 +38,7 @@ async function setUp(t: TestContext) {
     calls.push(...versions.map(({ id }) => `${action} ${id}`));
   const objects = {
     skipped: new Set<string>(),
+    failedBatches: 0,
     ensureClass: () => undefined,
     put: (_: unknown, versions: Version[]): unknown => record("put", versions),
     delete: (_: unknown, versions: Version[]) => record("delete", versions),
@@ -48,7 +49,7 @@ async function setUp(t: TestContext) {
     run: () => Promise.resolve(),
     add({ since, written }: AppliedChanges, sentAfter = since) {
       this.oldest = Math.min(this.oldest, since);
-      record(sentAfter === 0 ? "queue as suspect" : "queue", written);
+      record(sentAfter <= 0 ? "queue as suspect" : "queue", written);
     },
   };
   const reconciler = { deleteObsolete: () => calls.push("purge") };
@@ -146,6 +147,16 @@ test("a write is not acknowledged while Weaviate fails", options, async (t) => {
   leader.objects.put = put;
   await leader.waitForProgress(b);
   assert.deepEqual(leader.calls.slice(-2), ["put b", "queue b"]);
+});
+
+test("documents are written again as new revisions if their batch has failed halfway", options, async (t) => {
+  const leader = await setUp(t);
+  const { a, b } = leader.revisions;
+  leader.objects.put = () => (leader.objects.failedBatches += 1);
+  await leader.setProgress(a, a);
+  await leader.start();
+  await leader.waitForProgress(b);
+  assert.deepEqual(leader.calls, ["queue as suspect b"]);
 });
 
 test("a leader stops if another node has recorded progress", options, async (t) => {

@@ -12,7 +12,7 @@ import { ProgressRecorder } from "./progress.ts";
 import { type CollectionChanges, describeWritten, summarize, toSteps } from "./changes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import type { VersionedValue } from "./object-store.ts";
-import type { Offloader } from "./offloader.ts";
+import { alwaysSuspect, type Offloader } from "./offloader.ts";
 import { type DocumentDeps, toVersionedValue } from "./reconcile.ts";
 import { type Progress, progressKey } from "./records.ts";
 import { planMarkerCleanup, planMarkers, putOrReject, type Rejections } from "./rejections.ts";
@@ -129,11 +129,11 @@ export class Applier {
 
   async #apply({ changes, documents, ids, hasGap }: CollectionChanges): Promise<void> {
     const { objects, reconciler, offloader, signal } = this.#deps;
-    await this.#put(changes.uid, documents, ids);
+    const isIntact = await this.#put(changes.uid, documents, ids);
     await this.#retry(changes.uid, async (collection) => {
       await objects.delete(collection, changes.obsolete);
       if (hasGap) await reconciler.deleteObsolete(collection, signal);
-      offloader.add(changes);
+      offloader.add(changes, isIntact ? changes.since : alwaysSuspect);
     });
   }
 
@@ -179,19 +179,26 @@ export class Applier {
       if (documents.length === 0) continue;
       // An earlier leader may have sent them before any crash.
       const sentAfter = delivery === "unsent" ? mirror.seen.value : 0;
-      if (delivery !== "sent") await this.#put(uid, documents);
+      const isIntact = delivery === "sent" || (await this.#put(uid, documents));
       // The changes may be older than the history, so a new leader has to sweep again.
-      offloader.add({ uid, since: 0, obsolete: [], ...describeWritten(documents) }, sentAfter);
+      offloader.add(
+        { uid, since: 0, obsolete: [], ...describeWritten(documents) },
+        isIntact ? sentAfter : alwaysSuspect,
+      );
     }
   }
 
-  /** @param ids of the documents that were written or deleted */
+  /**
+   * @param ids of the documents that were written or deleted
+   * @returns false if they must be written again as new revisions, because an attempt has failed halfway
+   */
   async #put(
     uid: string,
     documents: readonly VersionedValue[],
     ids: readonly string[] = documents.map(({ id }) => id),
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { mirror, objects, log } = this.#deps;
+    const { failedBatches } = objects;
     let rejections: Rejections | undefined;
     await this.#retry(uid, async (collection, failures) => {
       if (failures < maxBatchFailures && !mirror.rejected.has(uid)) return objects.put(collection, documents);
@@ -202,6 +209,8 @@ export class Applier {
       }
     });
     await this.#saveMarkers(planMarkers(mirror, uid, ids, rejections));
+    // The offloader retries rejected documents at its own pace.
+    return objects.failedBatches === failedBatches || (rejections?.size ?? 0) > 0;
   }
 
   async #saveMarkers(operations: readonly Operation[]): Promise<void> {

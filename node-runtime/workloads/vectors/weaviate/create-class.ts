@@ -1,4 +1,5 @@
 /** Creates a class of a collection, and records the first one. Idempotent. */
+import { setTimeout as delay } from "node:timers/promises";
 import type { Collection } from "../types.ts";
 import * as classes from "./classes.ts";
 import { RestError, type WeaviateClient } from "./client.ts";
@@ -36,7 +37,18 @@ export async function createClass(
   const definition = await client.rest<classes.ClassDefinition>("GET", `schema/${name}`);
   if (definition.vectorConfig === undefined)
     await client.rest("PUT", `schema/${name}`, classes.addExactIndex(definition, collection));
+  await Promise.allSettled(pool.ready.map((each) => awaitWritable(each, name)));
   return name;
+}
+
+/** An update makes the shards read-only for a moment. This wait only avoids failed writes, which are repeated. */
+async function awaitWritable(client: WeaviateClient, name: string): Promise<void> {
+  for (let attempt = 0; attempt < 20; attempt += 1) {
+    await delay(50);
+    if ((await client.findClass(name))?.vectorConfig === undefined) continue;
+    const shards = await client.rest<{ status: string }[]>("GET", `schema/${name}/shards`);
+    if (shards.every(({ status }) => status === "READY")) return;
+  }
 }
 
 /** An instance's own schema may be behind, so only Weaviate's leader can confirm that a class is missing. */

@@ -76,6 +76,11 @@ export class ObjectStore {
   copy: ClassCopy | undefined;
   /** The names of the instances that were down during a write. The reader removes them. */
   readonly skipped = new Set<string>();
+  /**
+   * Counts the batches in which an object has failed. Weaviate may have stored that object without indexing it, for example
+   * during a change of its class, and does not index it if it is written again.
+   */
+  failedBatches = 0;
   readonly #deps: WeaviateDeps;
   readonly #class: ClassSettings | undefined;
   /** The names of the classes that are known to exist. */
@@ -237,8 +242,11 @@ export class ObjectStore {
     const [own, copied] = await Promise.allSettled([write(this), write(copy.objects)]);
     // The caller then repeats the write, or records that it was rejected.
     if (own.status === "rejected") throw own.reason;
-    copy.hasFailed ||= copied.status === "rejected";
-    if (copied.status === "rejected" && copy.isRequired) throw copied.reason;
+    if (copied.status === "fulfilled") return;
+    copy.hasFailed = true;
+    if (!copy.isRequired) return;
+    this.failedBatches += 1;
+    throw copied.reason;
   }
 
   /** A batch ends with the object that reaches {@link bytesPerWrite}. */
@@ -268,7 +276,9 @@ export class ObjectStore {
     await this.#write(className, async (client, level, signal) => {
       const request = { objects, consistency_level: level };
       const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;
-      if (failure !== undefined) throw new Error(`Weaviate rejected a document: ${failure.error}`);
+      if (failure === undefined) return;
+      this.failedBatches += 1;
+      throw new Error(`Weaviate rejected a document: ${failure.error}`);
     });
   }
 

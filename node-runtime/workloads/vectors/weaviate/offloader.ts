@@ -32,6 +32,9 @@ interface Queued extends AppliedChanges {
   readonly sentAfter: number;
 }
 
+/** As `sentAfter`, it has the documents written again at once. */
+export const alwaysSuspect = -1;
+
 export class Offloader {
   /** The size of the queued documents. */
   bytes = 0;

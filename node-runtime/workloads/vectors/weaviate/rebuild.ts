@@ -121,7 +121,8 @@ export class Rebuilder {
     const requireProgress = async (): Promise<void> => {
       signal.throwIfAborted();
       const isWanted = mirror.collectionsByUid.has(uid) && isDeepStrictEqual(shape, settings().index.shape);
-      const isIntact = !copy.hasFailed && !outage.aborted && conditions === this.#describeConditions();
+      const hasFailed = copy.hasFailed || copy.objects.failedBatches > 0;
+      const isIntact = !hasFailed && !outage.aborted && conditions === this.#describeConditions();
       if (!isWanted || !isIntact || !this.#isStable()) throw new Interrupted();
       await this.#requireCapacity(collection, false);
     };
@@ -145,6 +146,10 @@ export class Rebuilder {
       log.info({ collection: name, generation: next.generation }, "rebuilt a collection");
     } finally {
       if (objects.copy === copy) objects.copy = undefined;
+      if (copy.objects.failedBatches > 0)
+        await mirror.updateClass(uid, (record) =>
+          record.next?.generation === next.generation ? { next: undefined } : undefined,
+        );
     }
   }
 
