@@ -104,7 +104,10 @@ test("writes that coincide with updates of their class are indexed completely", 
   const [definition = assert.fail()] = await weaviate.listClasses();
   const writers = new Writers(t, () => [client], 2, 0);
   // Each update makes the shard read-only for a moment, as a change of `ef_search` does.
-  for (let update = 0; update < 100; update += 1) await weaviate.rest("PUT", `schema/${definition.class}`, definition);
+  for (let update = 0; update < 500; update += 1) {
+    // It fails if the previous update has not ended.
+    await weaviate.rest("PUT", `schema/${definition.class}`, definition).catch(() => undefined);
+  }
   const acknowledged = await writers.stop();
   await cluster.untilOffloaded("node-1");
   t.diagnostic(`${acknowledged.length} documents`);

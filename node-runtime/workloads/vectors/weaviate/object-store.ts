@@ -1,10 +1,11 @@
 /** Writes, deletes and reads the objects of documents. Every operation is idempotent. */
+import { LRUCache } from "lru-cache";
 import { digestValue } from "../../../store/offloaded-store.ts";
 import { toChunks } from "../chunks.ts";
 import { decodeDocument } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import { type ClassSettings, toClassName } from "./classes.ts";
-import type { WeaviateClient } from "./client.ts";
+import { RestError, type WeaviateClient } from "./client.ts";
 import { createClass } from "./create-class.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { placeVectors } from "./duplicates.ts";
@@ -81,6 +82,8 @@ export class ObjectStore {
    * during a change of its class, and does not index it if it is written again.
    */
   failedBatches = 0;
+  /** The UUIDs of those objects, which a filter may not find. */
+  readonly #failed = new LRUCache<string, true>({ max: 10_000 });
   readonly #deps: WeaviateDeps;
   readonly #class: ClassSettings | undefined;
   /** The names of the classes that are known to exist. */
@@ -132,6 +135,23 @@ export class ObjectStore {
         );
         if (failed !== "0") throw new Error(`Weaviate could not delete ${failed} documents`);
       });
+    }
+    await this.deleteUnindexed(
+      collection,
+      versions.filter((each) => this.#failed.size > 0 && this.#failed.has(toUuid(each))),
+    );
+  }
+
+  /** Deletes objects one at a time, which also works if Weaviate has not indexed them. */
+  async deleteUnindexed({ uid }: Collection, versions: readonly Version[]): Promise<void> {
+    const name = this.#getName(uid);
+    for (const uuid of versions.map(toUuid)) {
+      await this.#write(name, async (client, level) => {
+        await client.rest("DELETE", `objects/${name}/${uuid}?consistency_level=${level}`).catch((error: unknown) => {
+          if (!(error instanceof RestError && error.message.includes(": 404 "))) throw error;
+        });
+      });
+      this.#failed.delete(uuid);
     }
   }
 
@@ -275,7 +295,9 @@ export class ObjectStore {
   async #putObjects(className: string, objects: BatchObject[]): Promise<void> {
     await this.#write(className, async (client, level, signal) => {
       const request = { objects, consistency_level: level };
-      const [failure] = (await client.call(methods.batchObjects, request, timeoutMilliseconds, signal)).errors;
+      const { errors } = await client.call(methods.batchObjects, request, timeoutMilliseconds, signal);
+      for (const { index } of errors) this.#failed.set(objects[index]?.uuid ?? "", true);
+      const [failure] = errors;
       if (failure === undefined) return;
       this.failedBatches += 1;
       throw new Error(`Weaviate rejected a document: ${failure.error}`);

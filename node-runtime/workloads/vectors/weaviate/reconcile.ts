@@ -51,6 +51,7 @@ export class Reconciler {
       signal.throwIfAborted();
       const obsolete = await this.#selectObsolete(collection, versions);
       await this.#objects.delete(collection, obsolete);
+      await this.#objects.deleteUnindexed(collection, obsolete);
       deleted += obsolete.length;
     }
     return deleted;

@@ -151,6 +151,7 @@ export interface BatchObjectsReply {
 }
 
 export interface BatchError {
+  index: number;
   error: string;
 }
 

@@ -224,10 +224,11 @@ function readBatchObjectsReply(reader: Reader, end: number): types.BatchObjectsR
 }
 
 function readBatchError(reader: Reader, end: number): types.BatchError {
-  const message: types.BatchError = { error: "" };
+  const message: types.BatchError = { index: 0, error: "" };
   while (reader.position < end) {
     const tag = reader.number();
     switch (tag) {
+      case 8: message.index = reader.number(); break;
       case 18: message.error = reader.bytes().toString(); break;
       default: reader.skip(tag);
     }
