@@ -96,8 +96,8 @@ export class ObjectStore {
   }
 
   async ensureClass(collection: Collection): Promise<void> {
-    if (this.#existing.has(this.#getName(collection.uid))) return;
-    const getClass = (): ClassSettings => this.#getClass(collection.uid);
+    if (this.#existing.has(this.getName(collection.uid))) return;
+    const getClass = (): ClassSettings => this.getClass(collection.uid);
     this.#existing.add(await this.#deps.pool.use((client) => createClass(this.#deps, client, collection, getClass)));
   }
 
@@ -110,7 +110,7 @@ export class ObjectStore {
     // No document has the empty ID, so a repair deletes any that remain.
     const versions = Array.from({ length: objectsPerCall }, (_, at) => ({ id: "", revision: at + 1 }));
     await this.ensureClass(collection);
-    const name = this.#getName(collection.uid);
+    const name = this.getName(collection.uid);
     await this.#putObjects(
       name,
       versions.map((version) => ({ collection: name, uuid: toUuid(version) })),
@@ -125,7 +125,7 @@ export class ObjectStore {
   async #delete(collection: Collection, versions: readonly Version[]): Promise<void> {
     for (const chunk of toChunks(versions, 500)) {
       await this.ensureClass(collection);
-      const request = { collection: this.#getName(collection.uid), filters: containsAny("_id", chunk.map(toUuid)) };
+      const request = { collection: this.getName(collection.uid), filters: containsAny("_id", chunk.map(toUuid)) };
       await this.#write(request.collection, async (client, level, signal) => {
         const { failed } = await client.call(
           methods.batchDelete,
@@ -144,7 +144,7 @@ export class ObjectStore {
 
   /** Deletes objects one at a time, which also works if Weaviate has not indexed them. */
   async deleteUnindexed({ uid }: Collection, versions: readonly Version[]): Promise<void> {
-    const name = this.#getName(uid);
+    const name = this.getName(uid);
     for (const uuid of versions.map(toUuid)) {
       await this.#write(name, async (client, level) => {
         await client.rest("DELETE", `objects/${name}/${uuid}?consistency_level=${level}`).catch((error: unknown) => {
@@ -164,7 +164,7 @@ export class ObjectStore {
     const objects: (StoredObject | undefined)[] = [];
     for (const chunk of toChunks(wanted)) {
       const uuids = chunk.map(toUuid);
-      const results = await searchObjects(client, this.#getName(uid), {
+      const results = await searchObjects(client, this.getName(uid), {
         ...selectObjects(uuids),
         properties: { non_ref_properties: ["head"] },
         metadata: { uuid: true, vector: true },
@@ -195,7 +195,7 @@ export class ObjectStore {
     // A search with a narrow filter compares every match that the index has, so any query vector finds them all.
     const near = { vector_bytes: vectors.find(Boolean) ?? Buffer.alloc(0) };
     for (const uuids of toChunks([...unindexed])) {
-      const results = await searchObjects(client, this.#getName(uid), { ...selectObjects(uuids), near_vector: near });
+      const results = await searchObjects(client, this.getName(uid), { ...selectObjects(uuids), near_vector: near });
       for (const { metadata } of results) unindexed.delete(metadata.id);
     }
     return wanted.map((each, at) => objects[at] && { ...objects[at], isIndexed: !unindexed.has(toUuid(each)) });
@@ -226,7 +226,7 @@ export class ObjectStore {
   /** Returns all revisions of these documents that the replicas behind one instance have. */
   async listVersions(client: WeaviateClient, uid: string, ids: readonly string[]): Promise<Version[]> {
     const query = { filters: selectIds(ids), limit: 100 + 4 * ids.length };
-    return (await searchObjects(client, this.#getName(uid), query)).map(readVersion);
+    return (await searchObjects(client, this.getName(uid), query)).map(readVersion);
   }
 
   /**
@@ -237,7 +237,7 @@ export class ObjectStore {
     for (let after = "00000000-0000-0000-0000-000000000000"; ;) {
       const page = { limit: objectsPerCall, after };
       const results = await this.#deps.pool.use(
-        (client) => searchObjects(client, this.#getName(uid), page),
+        (client) => searchObjects(client, this.getName(uid), page),
         through && [through],
       );
       const last = results.at(-1);
@@ -247,17 +247,17 @@ export class ObjectStore {
     }
   }
 
-  #getClass(uid: string): ClassSettings {
+  getClass(uid: string): ClassSettings {
     return this.#class ?? this.#deps.mirror.getClass(uid);
   }
 
-  #getName(uid: string): string {
-    return toClassName(uid, this.#getClass(uid).generation);
+  getName(uid: string): string {
+    return toClassName(uid, this.getClass(uid).generation);
   }
 
   async #withCopy({ uid }: Collection, write: (store: ObjectStore) => Promise<void>): Promise<void> {
     const { copy } = this;
-    if (copy?.uid !== uid || copy.objects.#getName(uid) === this.#getName(uid)) return write(this);
+    if (copy?.uid !== uid || copy.objects.getName(uid) === this.getName(uid)) return write(this);
     if (copy.hasFailed && !copy.isRequired) return write(this);
     const [own, copied] = await Promise.allSettled([write(this), write(copy.objects)]);
     // The caller then repeats the write, or records that it was rejected.
@@ -274,7 +274,7 @@ export class ObjectStore {
     const { uid } = collection;
     for (const chunk of toChunks(documents)) {
       await this.ensureClass(collection);
-      const [target, name] = [this.#getClass(uid), this.#getName(uid)];
+      const [target, name] = [this.getClass(uid), this.getName(uid)];
       const decoded = chunk.map((version) => ({ version, document: decodeDocument(version.value) }));
       const positions = await placeVectors(collection, target, decoded, (request) =>
         this.#deps.pool.use((client) => searchObjects(client, name, request)),

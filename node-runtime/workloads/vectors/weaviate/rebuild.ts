@@ -131,9 +131,10 @@ export class Rebuilder {
     objects.copy = copy;
     try {
       await this.#copyMissing(collection, copy.objects, requireProgress);
+      const reconciler = new Reconciler(this.#deps, copy.objects);
+      await this.#relink(collection, reconciler, requireProgress, signal);
       do await delay(settings().weaviate.offloadAfter, undefined, { signal });
       while ((await this.#copyMissing(collection, copy.objects, requireProgress)) > 0);
-      const reconciler = new Reconciler(this.#deps, copy.objects);
       for (const client of pool.ready) await reconciler.deleteObsolete(collection, signal, client);
       copy.isRequired = true;
       await requireProgress();
@@ -179,6 +180,21 @@ export class Rebuilder {
       }
     }
     return copied;
+  }
+
+  /** Weaviate inserts in parallel, which can leave a vector unreachable. This searches for each, and writes those again. */
+  async #relink(
+    collection: Collection,
+    reconciler: Reconciler,
+    onPage: () => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store, mirror, pool } = this.#deps;
+    for await (const { entries, revision } of pagesWithPrefix(store, documentKey(collection.uid))) {
+      await onPage();
+      await mirror.awaitApplied(revision, signal);
+      await reconciler.repairDocuments(collection, entries.map(toVersionedValue), signal, pool.ready);
+    }
   }
 
   /** Reads offloaded documents from the old class, which checks their digests. */

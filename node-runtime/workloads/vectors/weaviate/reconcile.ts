@@ -167,10 +167,10 @@ export class Reconciler {
     vector: Buffer | undefined,
     clients: readonly WeaviateClient[],
   ): Promise<boolean> {
-    const { mirror } = this.#deps;
-    if (vector === undefined || vector.length === 0 || mirror.classes.get(collection.uid)?.current.shape === null)
-      return true;
-    const name = mirror.getClassName(collection.uid);
+    const isFlat =
+      this.#deps.mirror.classes.has(collection.uid) && this.#objects.getClass(collection.uid).shape === null;
+    if (vector === undefined || vector.length === 0 || isFlat) return true;
+    const name = this.#objects.getName(collection.uid);
     const results = await Promise.all(clients.map((client) => isReachable(client, name, collection, version, vector)));
     return results.every(Boolean);
   }
