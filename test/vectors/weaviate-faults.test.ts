@@ -53,6 +53,8 @@ test("a vector that a crash has left without links in the graph is repaired auto
   assert.ok(at > 0);
   await truncate(log, at + 10);
   const node = cluster.running.launch("node-1");
+  const search = () => client.searchIds({ vector: documentOf(299).vector, top_k: 1 });
+  assert.deepEqual(await until("the first search succeeds", 60_000, search), ["d299"]);
   const { checked, repaired } = await node.logged("repaired Weaviate's indexes after a crash");
   assert.deepEqual([checked, repaired], [301, 2]);
   await assertFound(client, seedsOf(0, 301));

@@ -2,27 +2,32 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Availability } from "./availability.ts";
 
-/** Each instance is a letter, and each shard a string of its replicas. Instance `a` is catching up. */
-async function route(instances: string, shards: string[], { allowsStale = false, hasCrashed = false } = {}) {
+/** Each instance is a letter, and each shard a string of its replicas. By default, instance `a` is catching up. */
+async function route(
+  instances: string,
+  shards: string[],
+  { allowsStale = false, needsGraph = false, behind = "a", crashed = "", copied = "" } = {},
+) {
   const names = instances.split("");
   const pool = {
     ready: names,
     expected: names.map((name) => ({ name })),
     readiness: () => "ready",
     clientOf: (name: string) => name,
-    listCurrent: () => names.filter((name) => name !== "a"),
-    isIntact: () => !hasCrashed,
+    listCurrent: () => names.filter((name) => !behind.includes(name)),
+    isIntact: (name: string) => !(crashed + copied).includes(name),
   };
+  const records = new Map(names.map((name) => [name, crashed.includes(name) ? { hasDamagedGraphs: true } : {}]));
   const deps = {
     pool,
-    mirror: { instances: new Set(names), incomplete: new Set(), pendingMoves: 0, getClassName: () => "C" },
+    mirror: { instances: records, incomplete: new Set(), pendingMoves: 0, getClassName: () => "C" },
     settings: () => ({ weaviate: { replicationFactor: shards[0]?.length } }),
   };
   const readShards = () => Promise.resolve(shards.map((replicas) => ({ replicas: replicas.split("") })));
+  const query = { uid: "1", filter: null, deadline: 0, allowsStale };
   const { clients, isPartial } = await new Availability(deps as never, { readShards } as never).route(
-    "1",
-    0,
-    allowsStale,
+    query,
+    needsGraph,
   );
   return (clients as unknown as string[]).join(isPartial ? " and " : " or ");
 }
@@ -36,6 +41,20 @@ test("a read goes to an instance that cannot forward it to a stale replica", asy
 
 test("a shard's only replica is stale only after a crash, and then only a stale read succeeds", async () => {
   assert.equal(await route("a", ["a"]), "a");
-  await assert.rejects(route("a", ["a"], { hasCrashed: true }), /catching up/);
-  assert.equal(await route("a", ["a"], { hasCrashed: true, allowsStale: true }), "a");
+  await assert.rejects(route("a", ["a"], { crashed: "a" }), /catching up/);
+  assert.equal(await route("a", ["a"], { crashed: "a", allowsStale: true }), "a");
+});
+
+test("a vector search avoids graphs that need a repair, also those of other instances", async () => {
+  const search = { needsGraph: true, behind: "" };
+  assert.equal(await route("abc", ["abc"], { ...search, crashed: "a", copied: "b" }), "c");
+  assert.equal(await route("abcde", ["abc", "ade", "bcd"], { ...search, crashed: "a" }), "b and d");
+  assert.equal(await route("abc", ["abc"], { ...search, crashed: "a", copied: "bc" }), "b and c");
+});
+
+test("after all replicas have crashed, a vector search fails unless it allows stale results", async () => {
+  const options = { behind: "", crashed: "abc" };
+  await assert.rejects(route("abc", ["abc"], { ...options, needsGraph: true }), /being repaired after a crash/);
+  assert.equal(await route("abc", ["abc"], { ...options, needsGraph: true, allowsStale: true }), "a or b or c");
+  assert.equal(await route("abc", ["abc"], options), "a or b or c");
 });

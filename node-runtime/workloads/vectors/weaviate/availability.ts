@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { LRUCache } from "lru-cache";
+import type { CountQuery } from "../local-index/protocol.ts";
 import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import type { ShardReplicas } from "./placement.ts";
@@ -29,7 +30,7 @@ export class Availability {
   }
 
   /** @throws if the result could lack an acknowledged write */
-  async route(uid: string, deadline: number, allowsStale: boolean): Promise<Route> {
+  async route({ uid, deadline, allowsStale = false }: CountQuery, needsGraph: boolean): Promise<Route> {
     const { pool, mirror } = this.#deps;
     const waitUntil = Date.now() + Math.min(catchUpWaitMilliseconds, (deadline - Date.now()) / 2);
     for (;;) {
@@ -40,13 +41,14 @@ export class Availability {
             "To search the remaining documents, set accept_partial_data in that request",
         );
       }
-      const route = await this.#plan(uid);
+      const current = pool.listCurrent(uid);
+      const route = await (needsGraph ? this.#planGraphSearch(uid, current) : this.#plan(uid, current));
       if (route !== undefined) return route;
-      if (allowsStale || pool.ready.length === 0) return { clients: pool.ready, isPartial: false };
+      const withAnyGraph = needsGraph ? await this.#plan(uid, current) : undefined;
+      if (allowsStale || pool.ready.length === 0) return withAnyGraph ?? { clients: pool.ready, isPartial: false };
       if (Date.now() >= waitUntil) {
-        throw new Error(
-          "the collection's replicas are catching up; retry, or accept stale results with consistency=one",
-        );
+        const state = withAnyGraph === undefined ? "catching up" : "being repaired after a crash";
+        throw new Error(`the collection's replicas are ${state}; retry, or accept stale results with consistency=one`);
       }
       await delay(100);
     }
@@ -66,13 +68,27 @@ export class Availability {
       throw new Error(`${unavailable} of the collection's ${shards.length} shards have no replica that is up`);
   }
 
-  async #plan(uid: string): Promise<Route | undefined> {
+  /** Until the repair, a graph can lack vectors after a crash or a copy. */
+  async #planGraphSearch(uid: string, current: readonly string[]): Promise<Route | undefined> {
+    const { pool, mirror } = this.#deps;
+    const intact = current.filter((name) => pool.isIntact(name));
+    const best = await this.#plan(uid, intact);
+    if (best !== undefined) return best;
+    const usable = current.filter((name) => mirror.instances.get(name)?.hasDamagedGraphs === undefined);
+    const route = await this.#plan(uid, usable);
+    if (route === undefined) return undefined;
+    // Copies are recorded per instance, so it is not known which replica of a shard is the original.
+    const clients = [...new Set([...route.clients, ...usable.flatMap((name) => pool.clientOf(name) ?? [])])];
+    return { clients, isPartial: clients.length > 1 };
+  }
+
+  /** @param current the instances that may be read */
+  async #plan(uid: string, current: readonly string[]): Promise<Route | undefined> {
     const { pool, mirror, settings } = this.#deps;
     const toRoute = (names: readonly string[], isPartial: boolean): Route => ({
       clients: names.flatMap((name) => pool.clientOf(name) ?? []),
       isPartial,
     });
-    const current = pool.listCurrent(uid);
     const { size } = mirror.instances;
     const holdsAll = size > 1 && mirror.pendingMoves === 0 && settings().weaviate.replicationFactor >= size;
     if (current.length === size || holdsAll) return current.length === 0 ? undefined : toRoute(current, false);

@@ -119,7 +119,7 @@ export class ClassReader {
   /** Returns undefined if a document may count twice, or if no single instance can count. */
   async count(): Promise<number | undefined> {
     using changes = this.track();
-    const { clients, isPartial } = await this.#route();
+    const { clients, isPartial } = await this.#deps.availability.route(this.#query, false);
     if (isPartial) return undefined;
     const filters = allOf(this.#filters);
     const request = { collection: this.#className, objects_count: true, ...(filters && { filters }) };
@@ -140,8 +140,9 @@ export class ClassReader {
   }
 
   async #search(request: SearchRequest): Promise<{ matches: Match[]; received: number }> {
-    const { pool, mirror, store } = this.#deps;
-    const { clients, isPartial } = await this.#route();
+    const { pool, mirror, store, availability } = this.#deps;
+    const needsGraph = request.near_vector !== undefined && this.class.shape !== null;
+    const { clients, isPartial } = await availability.route(this.#query, needsGraph);
     const applied = mirror.applied.value;
     const search = async (client: Route["clients"][number]): Promise<Match[]> =>
       (await searchObjects(client, this.#className, request, this.#getTimeout())).map((result) => ({
@@ -164,11 +165,6 @@ export class ClassReader {
       return latest !== undefined && (latest === revision || latest > applied);
     });
     return { matches: selectLatest(live), received: merged.length };
-  }
-
-  #route(): Promise<Route> {
-    const { uid, deadline, allowsStale = false } = this.#query;
-    return this.#deps.availability.route(uid, deadline, allowsStale);
   }
 
   /** @throws ApiProblem after the deadline */

@@ -229,7 +229,9 @@ export class WeaviateEngine implements VectorEngine {
     const { revision } = this;
     if (acceptPartialData)
       for (const uid of this.#deps.mirror.incomplete) await this.#deps.reconciler.allowSearches(uid, revision);
-    return this.#deps.reconciler.repairAll(this.#deps.pool.ready, this.#stop.signal);
+    const { loss, ...result } = await this.#deps.reconciler.repairAll(this.#deps.pool.ready, this.#stop.signal);
+    if (loss !== undefined) throw loss;
+    return result;
   }
 
   async shards(): Promise<ShardLayout> {
@@ -280,7 +282,7 @@ export class WeaviateEngine implements VectorEngine {
     }
     const crashed = pool.expected.filter((each) => each.unrepairedCrashes !== undefined).map(({ nodeId }) => nodeId);
     if (crashed.length > 0) {
-      const reason = `Weaviate has crashed on ${crashed.join(", ")}, and searches can miss documents until the leader has repaired it`;
+      const reason = `Weaviate has crashed on ${crashed.join(", ")}, and the leader's repair has not completed`;
       return { name, status: "degraded", reason };
     }
     if (mirror.pendingMoves > 0) {
@@ -299,7 +301,7 @@ export class WeaviateEngine implements VectorEngine {
       }
       return { name, status: "healthy" };
     }
-    const reason = `replicas were copied to ${targets.join(", ")}, and searches can miss documents until the leader has repaired them`;
+    const reason = `replicas were copied to ${targets.join(", ")}, and the leader's repair has not completed`;
     return { name, status: "degraded", reason };
   }
 

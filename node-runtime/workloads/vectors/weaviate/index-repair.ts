@@ -29,9 +29,11 @@ export async function recordCrashIfUnclean(
   const marker = join(directory, markerName);
   if (existsSync(join(directory, "raft")) && !existsSync(marker)) {
     await linkDeadEnds(directory, minorVersion);
-    await mirror.updateInstance(name, ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1 }), [
-      suspectWrites,
-    ]);
+    await mirror.updateInstance(
+      name,
+      ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1, hasDamagedGraphs: true }),
+      [suspectWrites],
+    );
   }
   await rm(marker, { force: true });
   await syncDirectories([directory]);
@@ -61,19 +63,20 @@ export async function repairIndexes(
   );
   if (suspects.length === 0) return;
   const { outage } = pool;
-  const result = await reconciler.repairAll(
+  const { loss, ...result } = await reconciler.repairAll(
     suspects.flatMap(({ name }) => pool.clientOf(name) ?? []),
     signal,
   );
   // The repair has skipped an instance that went down in the meantime.
   if (outage.aborted) return;
+  const complete = loss === undefined && { unrepairedCrashes: undefined, unrepairedCopies: undefined };
   for (const { name, unrepairedCrashes, unrepairedCopies } of suspects) {
-    await mirror.updateInstance(name, (current) =>
-      current.unrepairedCrashes === unrepairedCrashes && current.unrepairedCopies === unrepairedCopies
-        ? { unrepairedCrashes: undefined, unrepairedCopies: undefined }
-        : undefined,
-    );
+    await mirror.updateInstance(name, (current) => {
+      if (current.unrepairedCrashes !== unrepairedCrashes) return undefined;
+      return { hasDamagedGraphs: undefined, ...(current.unrepairedCopies === unrepairedCopies && complete) };
+    });
   }
+  if (loss !== undefined) throw loss;
   const cause = suspects.some((each) => each.unrepairedCrashes !== undefined) ? "a crash" : "a replica copy";
   log.info({ ...result, members: suspects.map(({ nodeId }) => nodeId) }, `repaired Weaviate's indexes after ${cause}`);
 }

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { digestValue, getValueRevision, parseReference } from "../../../store/offloaded-store.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { Entry } from "../../../store/store.ts";
+import { toChunks } from "../chunks.ts";
 import { documentKey, parseDocumentKey, toVector } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
@@ -30,6 +31,9 @@ export function toExpected({ id, revision, value }: VersionedValue): ExpectedVal
 /** If more vectors are unreachable, the graph is probably split, and only a rebuild joins it. */
 const splitShare = 0.02;
 const minSplitVectors = 100;
+
+/** Per instance. Vector searches may be waiting for the repair, or competing with it. */
+const concurrentSearches = 4;
 
 export class Reconciler {
   readonly #deps: WeaviateDeps;
@@ -59,12 +63,12 @@ export class Reconciler {
 
   /**
    * @param suspects the instances whose graphs are searched for every vector
-   * @throws if documents are lost
+   * @returns `loss` if documents are lost. All others have been repaired.
    */
   async repairAll(
     suspects: readonly WeaviateClient[],
     signal: AbortSignal,
-  ): Promise<{ checked: number; repaired: number }> {
+  ): Promise<{ checked: number; repaired: number; loss?: Error }> {
     const total = { checked: 0, repaired: 0 };
     const losses: string[] = [];
     for (const collection of Array.from(this.#deps.mirror.collectionsByUid.values())) {
@@ -77,9 +81,10 @@ export class Reconciler {
       if (lost.length > 0) losses.push(`${lost.length} in collection ${collection.name} (${examples.join(", ")})`);
     }
     if (losses.length === 0) return total;
-    throw new Error(
+    const loss = new Error(
       `no reachable replica has these documents: ${losses.join("; ")}. Start the members that are down, write or delete the documents, or restore a backup`,
     );
+    return { ...total, loss };
   }
 
   /** Lets searches of a collection that has lost a shard succeed, unless it has lost another one after this revision. */
@@ -138,7 +143,7 @@ export class Reconciler {
     );
     if (copies.length === 0) throw new Error("no Weaviate instance is ready");
     const [incomplete, absent]: [VersionedValue[], Version[]] = [[], []];
-    let unreachable = 0;
+    const indexed: (VersionedValue & { vector: Buffer | undefined })[] = [];
     for (const [at, document] of documents.entries()) {
       // The offloader retries these.
       if (mirror.isRejected(collection.uid, document.id)) continue;
@@ -147,10 +152,14 @@ export class Reconciler {
       const value = parseReference(document.value) === undefined ? document.value : object?.value;
       if (value === undefined) absent.push(document);
       else if (!found.every((each) => each?.isIndexed)) incomplete.push({ ...document, value });
-      else if (!(await this.#isReachable(collection, document, object?.vector, suspects))) {
-        incomplete.push({ ...document, value });
-        unreachable += 1;
-      }
+      else indexed.push({ ...document, value, vector: object?.vector });
+    }
+    let unreachable = 0;
+    for (const chunk of toChunks(indexed, concurrentSearches)) {
+      const found = await Promise.all(chunk.map((each) => this.#isReachable(collection, each, each.vector, suspects)));
+      const missed = chunk.filter((_, at) => found[at] === false);
+      incomplete.push(...missed);
+      unreachable += missed.length;
       signal.throwIfAborted();
     }
     if (incomplete.length > 0) {

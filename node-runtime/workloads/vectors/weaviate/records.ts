@@ -45,6 +45,8 @@ export interface Instance extends Freshness {
   readonly diskFull: boolean;
   /** The number of crashes since its last repair, if there were any. */
   readonly unrepairedCrashes?: number | undefined;
+  /** Set from a crash until a repair has checked its graphs. That repair may still fail, because documents are lost. */
+  readonly hasDamagedGraphs?: true | undefined;
   /** The number of replicas that were copied to it since its last repair, if there were any. */
   readonly unrepairedCopies?: number | undefined;
 }
