@@ -8,14 +8,13 @@ import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors
 import { toChunks } from "../../node-runtime/workloads/vectors/chunks.ts";
 import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
 import { timed, until } from "../support/until.ts";
-import { ensureReleasedPackage } from "../upgrade/released-package.ts";
 import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
 import { apiKey, listProcesses, type Member } from "./cluster.ts";
+import { ensureOldPackage } from "./old-release.ts";
 import { expectRestarts } from "./procedures.ts";
 import { createOperatorProject, installPackage } from "./project.ts";
 import { Stack } from "./stack.ts";
 
-const oldRelease = "e01566e1917596378fbe75f417d8af6d11fdf806";
 const dimension = 32;
 const footers = 500;
 const initial = 2_500;
@@ -48,7 +47,7 @@ async function createSnapshot(member: Member, write: () => Promise<unknown>): Pr
 
 test("pulumi up upgrades Weaviate under load, and every document is intact and found by its vector", async (t) => {
   await using cleanup = new AsyncDisposableStack();
-  const project = await createOperatorProject(cleanup, await ensureReleasedPackage(oldRelease));
+  const project = await createOperatorProject(cleanup, await ensureOldPackage());
   Object.assign(project.env, { QUORUMKIT_ETCD: undefined, QUORUMKIT_WEAVIATE: undefined });
   const vectors = { dimension, weaviate: { offload_after: "1s" }, index: { hnsw: { m: 16, ef_construction: 64 } } };
   const stack = cleanup.use(await Stack.init(project, "prod", { system: "grape", vectors }, 3));
@@ -75,7 +74,12 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     await stack.up({ vectors: { index: { type: "hnsw" } } });
     await pick(0).post("collections", { name: "empty" });
 
-    let [attempt, writes, reads, failedReads] = [0, 0, 0, 0];
+    let [attempt, writes, reads] = [0, 0, 0];
+    const failures = new Map<string, number>();
+    const countFailure = (error: unknown): undefined => {
+      const cause = /"detail":"([^"]*)/.exec(String(error))?.[1] ?? String((error as Error).cause ?? error);
+      failures.set(cause, (failures.get(cause) ?? 0) + 1);
+    };
     const wrong: string[] = [];
     const write = async (): Promise<void> => {
       for (let round = 1; !stop.signal.aborted; round += 1, writes += 1) {
@@ -93,9 +97,7 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     const read = async (): Promise<void> => {
       for (let round = 0; !stop.signal.aborted; round += 1, reads += 1) {
         const seed = 3 * footers + ((round * 37) % 1_000);
-        const found = await pick(round)
-          .searchIds({ query: "Straße", filter: { seed } })
-          .catch(() => void (failedReads += 1));
+        const found = await pick(round).searchIds({ query: "Straße", filter: { seed } }).catch(countFailure);
         if (found !== undefined && found.join() !== `d${seed}`) wrong.push(`d${seed}: [${found.join()}]`);
         await delay(100);
       }
@@ -116,7 +118,8 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     );
     stop.abort();
     await load;
-    t.diagnostic(`${writes} rounds of writes, and ${reads} searches of which ${failedReads} failed`);
+    t.diagnostic(`${writes} rounds of writes, and ${reads} searches`);
+    for (const [cause, count] of failures) t.diagnostic(`${count} searches failed: ${cause}`);
     assert.deepEqual(wrong, []);
     assert.deepEqual(await listVersions(), [supportedMinor, supportedMinor, supportedMinor]);
 

@@ -1,19 +1,17 @@
 /** The systems move from a release that does not report missing copies to this checkout. */
 import { describe, test } from "node:test";
-import { ensureReleasedPackage } from "../upgrade/released-package.ts";
 import { destroyDisks } from "./cluster.ts";
 import { checkProcedure, deploy } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
+import { ensureOldPackage } from "./old-release.ts";
 import { expectRestarts, getInPlaceRestore } from "./procedures.ts";
 import { installPackage } from "./project.ts";
-
-const oldRelease = "e01566e1917596378fbe75f417d8af6d11fdf806";
 
 for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
   describe(system, () => {
     test("upgrade, and restore a backup of the old release", async (t) => {
       await using cleanup = new AsyncDisposableStack();
-      const { stack, load } = await deploy(cleanup, system, await ensureReleasedPackage(oldRelease));
+      const { stack, load } = await deploy(cleanup, system, await ensureOldPackage());
       try {
         const backedUp = load.count;
         const { revision } = await stack.waitForBackup();
@@ -36,7 +34,7 @@ for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
     if (system !== "maif" && system !== "grape") return;
     test("upgrade with a higher quota, and empty a store that the old release has filled", async (t) => {
       await using cleanup = new AsyncDisposableStack();
-      const deployment = await deploy(cleanup, system, await ensureReleasedPackage(oldRelease));
+      const deployment = await deploy(cleanup, system, await ensureOldPackage());
       const { stack, load } = deployment;
       try {
         await installPackage(stack.project);

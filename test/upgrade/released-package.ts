@@ -17,7 +17,7 @@ export async function ensureReleasedPackage(commit: string): Promise<string> {
   return join(directory, tarball);
 }
 
-async function buildPackage(commit: string, destination: string): Promise<void> {
+export async function extractCommit(commit: string, directory: string): Promise<void> {
   const { code } = await tryRun("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root });
   if (code !== 0) {
     throw new Error(
@@ -25,10 +25,14 @@ async function buildPackage(commit: string, destination: string): Promise<void> 
         "If the clone is shallow, run `git fetch --unshallow`. In GitHub Actions, check out with `fetch-depth: 0`.",
     );
   }
+  await run("git", ["archive", "--output", join(directory, "source.tar"), commit], { cwd: root });
+  await run("tar", ["-xf", "source.tar"], { cwd: directory, timeout });
+}
+
+async function buildPackage(commit: string, destination: string): Promise<void> {
   using checkout = temporaryFolder();
   const options = { cwd: checkout.path, timeout };
-  await run("git", ["archive", "--output", join(checkout.path, "source.tar"), commit], { cwd: root });
-  await run("tar", ["-xf", "source.tar"], options);
+  await extractCommit(commit, checkout.path);
   await run("npm", ["ci", "--prefer-offline"], options);
   const printed = await run("npm", ["run", "build"], options);
   const [, name] = /^packed dist\/(\S+)/m.exec(printed) ?? [];

@@ -108,6 +108,7 @@ export const parts = {
     needs: ["pulumi", "etcd", "weaviate"],
     debian: ["iproute2"],
     ownNetwork: true,
+    prepare: "test/procedures/old-release.ts",
   },
   sequences: {
     folders: ["test/procedures/sequences"],
@@ -241,10 +242,10 @@ export function findPart(file) {
 export function listParts(root) {
   const { unit, system } = listTestFiles(root);
   const propertyTests = unit.filter((file) => readFileSync(join(root, file), "utf8").includes("fast-check"));
-  const engines = Object.entries(parts).map(([name, { needs, debian, ownNetwork, wrapper }]) => {
+  const engines = Object.entries(parts).map(([name, { needs, debian, ownNetwork, prepare, wrapper }]) => {
     const files = system.filter((file) => findPart(file) === name);
     // One file at a time, because these tests start nodes, browsers and daemons, and wait for them.
-    return { name, files, concurrency: 1, timeoutSeconds: 3600, needs, debian, ownNetwork, wrapper };
+    return { name, files, concurrency: 1, timeoutSeconds: 3600, needs, debian, ownNetwork, prepare, wrapper };
   });
   const properties = { name: "properties", files: propertyTests, concurrency: 2, timeoutSeconds: 300 };
   return [properties, ...engines].filter(({ files }) => files.length > 0);

@@ -10,11 +10,12 @@ import { ensureNeeds } from "./needs.mjs";
 import { runNodeTests } from "./node-tests.mjs";
 
 /**
- * A phase with a `command` counts as one test. The others count the tests that node:test ran.
+ * A phase with a `command` counts as one test. The others count the tests that node:test ran. `prepare` is a program that runs
+ * first, in the host's network.
  *
  * @typedef {{ name: string, command?: string[], files?: string[], concurrency?: number, timeoutSeconds?: number,
  * debian?: string[], needs?: import("./needs.mjs").Need[], ownNetwork?: boolean,
- * wrapper?: string, sharesProcesses?: boolean }} Phase
+ * prepare?: string, wrapper?: string, sharesProcesses?: boolean }} Phase
  * @typedef {import("./node-tests.mjs").Outcome} Outcome
  * @typedef {import("./node-tests.mjs").Failure} Failure
  * @typedef {ReturnType<typeof import("../installer/terminal.mjs").startProgress>} Progress
@@ -71,6 +72,10 @@ export async function runPhase(phase, { progress, env, withNotes = false }) {
   try {
     await ensureDebianPackages(phase.debian ?? []);
     const testEnv = { ...(await ensureNeeds(phase.needs ?? [])), ...env };
+    if (phase.prepare) {
+      const { code, stderr } = await capture(pinnedNode(), [phase.prepare], { cwd: root, env: testEnv });
+      if (code !== 0) throw new Error(`${phase.prepare} failed: ${stderr}`);
+    }
     outcome = await run(phase, testEnv, (text) => progress.update(`${phase.name} ${text}`), onFailure);
   } catch (error) {
     const text = error instanceof Problem ? error.describe() : String(error instanceof Error ? error.stack : error);
