@@ -158,8 +158,10 @@ export class Reconciler {
     for (const chunk of toChunks(indexed, concurrentSearches)) {
       const found = await Promise.all(chunk.map((each) => this.#isReachable(collection, each, each.vector, suspects)));
       const missed = chunk.filter((_, at) => found[at] === false);
-      incomplete.push(...missed);
-      unreachable += missed.length;
+      // A document that has been replaced meanwhile says nothing about the graph.
+      const replaced = await this.#selectObsolete(collection, missed);
+      incomplete.push(...missed.filter((each) => !replaced.includes(each)));
+      unreachable += missed.length - replaced.length;
       signal.throwIfAborted();
     }
     if (incomplete.length > 0) {
