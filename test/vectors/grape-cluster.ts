@@ -40,13 +40,18 @@ export class GrapeCluster {
     this.running = running;
   }
 
-  /** Documents are offloaded after a second, so that the tests read them from Weaviate. */
+  /** Documents are offloaded after a second, so that the tests read them from Weaviate. A narrow search speeds up inserts. */
   static async create(
     t: Pick<TestContext, "after">,
     members: number,
     { vectors, ...config }: Config = {},
   ): Promise<GrapeCluster> {
-    const options = { dimension, weaviate: { offload_after: "1s" }, ...vectors };
+    const options = {
+      dimension,
+      weaviate: { offload_after: "1s" },
+      index: { hnsw: { ef_construction: 64 } },
+      ...vectors,
+    };
     return new GrapeCluster(await RunningCluster.create(t, members, { system: "grape", vectors: options, ...config }));
   }
 

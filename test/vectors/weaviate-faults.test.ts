@@ -36,6 +36,7 @@ test("every acknowledged document is found by its own vector after 20 kills in t
   await cluster.untilOffloaded("node-1");
   await timed(t, "the automatic repair", () => cluster.untilRepaired("node-1", acknowledged.length));
   t.diagnostic(`${acknowledged.length} documents acknowledged`);
+  t.diagnostic(`classes: ${(await cluster.readEtcd("node-1", "vectors/weaviate/classes/")).join()}`);
   for (const id of ids) await assertFound(cluster.client(id), acknowledged);
 });
 
