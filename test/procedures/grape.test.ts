@@ -1,3 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { findCommands } from "../support/markdown.ts";
+import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
+import { apiKey, connect } from "./cluster.ts";
+import { deploy } from "./deployment.ts";
+import { Stack } from "./stack.ts";
 import { defineProcedureTests } from "./suite.ts";
 
 defineProcedureTests("grape");
+
+test("one collection is restored from a clone, and the others keep their later writes", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { stack, load } = await deploy(cleanup, "grape");
+  const client = new VectorClient(stack.first.url, apiKey);
+  await client.post("collections", { name: "docs", dimension });
+  await client.post("documents/batch", { collection: "docs", ...batchOf(0, 300) });
+  const list = () => client.post("documents/list", { collection: "docs", limit: 1_000, include_vector: true });
+  const before = await list();
+  const { from, revision } = await stack.waitForBackup();
+  assert.equal((await client.send("DELETE", "collections/docs")).status, 200);
+  await load.write(5);
+
+  const clone = cleanup.use(await Stack.init(stack.project, "clone", stack.workload, 1));
+  await clone.up({ restore: { from, revision }, security: undefined });
+  await stack.shell(`
+    CLONE=$(pulumi stack output --stack clone address)
+    ADDRESS=$(pulumi stack output --stack prod address)
+    TOKEN=$(pulumi stack output --stack prod --show-secrets adminToken)
+    ${findCommands("restore", "docs-restored/import")}
+    ${findCommands("restore", '"docs": "docs-restored"')}
+    pulumi destroy --stack clone --yes`);
+
+  assert.deepEqual((await list())["documents"], before["documents"]);
+  assert.deepEqual(await client.searchIds({ collection: "docs", vector: documentOf(7).vector, top_k: 1 }), ["d7"]);
+  await load.verify(stack.members.map(connect));
+});

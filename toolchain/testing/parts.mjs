@@ -106,7 +106,7 @@ export const parts = {
   procedures: {
     folders: ["docs/runbooks/procedures", "test/workloads/fixture.ts"],
     needs: ["pulumi", "etcd", "weaviate"],
-    debian: ["iproute2"],
+    debian: ["curl", "iproute2"],
     ownNetwork: true,
     prepare: "test/procedures/old-release.ts",
   },
