@@ -28,9 +28,6 @@ export interface Commit {
 /** Returns a document's new value, null to delete it, or undefined to leave it. It is called again after a conflict. */
 export type Plan = (id: string, current: CurrentDocument | null) => string | null | undefined;
 
-/** Below the limits of both stores, and of the replication to standbys. */
-const maxTransactionBytes = 1024 * 1024;
-
 /** A document can have 1 MiB. */
 const documentsPerRead = 25;
 
@@ -157,12 +154,12 @@ export class DocumentStore {
   }
 
   *#split({ uid }: Collection, changes: Iterable<Change>): Generator<Change[]> {
-    const { transactionSize } = this.#deps.settings().writes;
+    const { transactionSize, transactionBytes } = this.#deps.settings().writes;
     let chunk: Change[] = [];
     let bytes = 0;
     for (const change of changes) {
       const size = Buffer.byteLength(documentKey(uid, change.id)) + Buffer.byteLength(change.value ?? "");
-      if (chunk.length === transactionSize || (chunk.length > 0 && bytes + size > maxTransactionBytes)) {
+      if (chunk.length === transactionSize || (chunk.length > 0 && bytes + size > transactionBytes)) {
         yield chunk;
         [chunk, bytes] = [[], 0];
       }

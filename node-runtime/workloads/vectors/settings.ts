@@ -14,6 +14,12 @@ export type IndexSettings = VectorSettings["index"];
 /** Larger transactions would delay other writes, and etcd limits their operations. */
 const maxTransactionSize = 100;
 
+/**
+ * Both are below the limit of the replication to standbys. Every member of etcd keeps over a thousand recent transactions in
+ * memory, whichever shards it holds.
+ */
+const maxTransactionBytes = { embedded: 1024 * 1024, etcd: 256 * 1024 };
+
 const defaultCacheBytes = 32 * 1024 * 1024;
 
 /** The rest is for its memtables and for Go's garbage. */
@@ -45,6 +51,7 @@ export function vectorSettings(config: NodeConfig) {
       ...writes,
       maxBody: parseSize(writes.maxBody),
       transactionSize: Math.min(writes.batchSize, maxTransactionSize),
+      transactionBytes: maxTransactionBytes[engineOfNode(config)],
       bufferSize: Math.min(parseSize(writes.bufferSize), memory / 8),
     },
     search: { ef: efSearch, timeout: parseDuration(search.timeout), maxResults: search.maxResults },
