@@ -5,6 +5,8 @@ import { percentile } from "../measure.ts";
 import { cpuSeconds } from "../processes.ts";
 
 const clients = 16;
+/** V8 optimizes a function only after many calls, and three members share the searches. */
+const warmUpMilliseconds = 15_000;
 const agent = new Agent({ keepAlive: true, timeout: 2_000 });
 
 /** Runs one query, which it has encoded in advance. The result decodes the IDs, so that the load does not have to. */
@@ -57,7 +59,7 @@ export async function measureSearches(
 ): Promise<SearchReport> {
   const found: string[][] = [];
   for (const search of searches) found.push((await search())());
-  await runLoad(searches, delay(3_000));
+  await runLoad(searches, delay(warmUpMilliseconds));
   const readCpu = async (): Promise<number> =>
     (await Promise.all(pids.map(cpuSeconds))).reduce((sum, each) => sum + each, 0);
   const before = await readCpu();
