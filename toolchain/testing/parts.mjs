@@ -124,7 +124,7 @@ export const parts = {
   vectors: {
     folders: ["node-runtime/workloads/vectors"],
     needs: ["pulumi", "etcd", "weaviate"],
-    debian: ["nginx", "curl", "jq", "iproute2"],
+    debian: ["nginx", "curl", "jq", "iproute2", "iptables"],
     ownNetwork: true,
   },
   artifacts: {
