@@ -23,8 +23,9 @@ test("one collection is restored from a clone, and the others keep their later w
   await load.write(5);
 
   const clone = cleanup.use(await Stack.init(stack.project, "clone", stack.workload, 1));
-  await clone.up({ restore: { from, revision }, security: undefined });
+  await clone.edit({ restore: { from, revision }, security: undefined });
   await stack.shell(`
+    ${findCommands("restore", "pulumi up --stack clone")}
     CLONE=$(pulumi stack output --stack clone address)
     ADDRESS=$(pulumi stack output --stack prod address)
     TOKEN=$(pulumi stack output --stack prod --show-secrets adminToken)
