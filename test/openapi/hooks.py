@@ -12,6 +12,8 @@ from schemathesis import Case, HookContext, Response
 # Without the opposite request, the operations that are tested later would only respond with 503.
 OPPOSITES: dict[str, str] = {"/maintenance/enable": "/maintenance/disable", "/drain": "/undrain"}
 
+schemathesis.serializer.alias("application/x-ndjson", "application/octet-stream")
+
 
 @schemathesis.hook
 def before_call(_context: HookContext, case: Case, options: dict[str, object]) -> None:

@@ -11,7 +11,7 @@ import { allowsName, requireName, requireNoFilter, type Scope } from "./scope.ts
 const maxAliases = 1_000;
 
 /** Each change needs two comparisons in the transaction. */
-const maxChanges = 50;
+export const maxChanges = 50;
 
 type AliasMap = ReadonlyMap<string, string>;
 

@@ -3,6 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
+import { maxChanges } from "../aliases.ts";
 import { collectionName } from "../input/fields.ts";
 import { tags, type VectorRouteDeps } from "./common.ts";
 
@@ -14,7 +15,8 @@ const changes = z
   .record(collectionName, collectionName.nullable(), {
     error: (issue) => (issue.code === "invalid_key" ? issue.issues[0]?.message : undefined),
   })
-  .describe("The new collection of up to 50 aliases. Null removes an alias");
+  .meta({ minProperties: 1, maxProperties: maxChanges })
+  .describe("The new collection of each alias. Null removes an alias");
 
 export function aliasRoutes(parent: FastifyInstance, { aliases }: VectorRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
