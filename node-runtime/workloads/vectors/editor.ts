@@ -120,7 +120,11 @@ export class Editor {
           ? [[...new Set(selection.ids)]]
           : this.#deps.documents.listIds(scope, collection, filter, signal),
       plan: (id, document) => {
-        if (document === null || !mayRead(scope, document.fields) || !matchesFilter(filter, document.fields, "some"))
+        if (
+          document === null ||
+          !mayRead(scope, document.fields) ||
+          !matchesFilter(filter, document.fields, "some", id)
+        )
           return undefined;
         if (mayWrite(scope, document.fields)) return change(id, document);
         const cause = "has values outside the filter of this API key, so the key can only read it";

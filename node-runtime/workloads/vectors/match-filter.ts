@@ -5,7 +5,8 @@ import type { Bound, Filter, Scalar } from "./types.ts";
 /** How many of a field's values must meet a condition. The engines use `some`. */
 type Quantifier = "some" | "every";
 
-export function matchesFilter(filter: Filter | null, metadata: object, quantifier: Quantifier): boolean {
+/** @param id needed unless the filter is that of an API key */
+export function matchesFilter(filter: Filter | null, metadata: object, quantifier: Quantifier, id = ""): boolean {
   if (filter === null) return true;
   const fields = new Map<string, Scalar[]>();
   visitFields(metadata, (field, value) => {
@@ -13,25 +14,47 @@ export function matchesFilter(filter: Filter | null, metadata: object, quantifie
     if (value !== undefined) values.push(value);
     fields.set(field, values);
   });
-  return evaluate(filter, fields, quantifier);
+  return evaluate(filter, { id, metadata, fields }, quantifier);
 }
 
-function evaluate(filter: Filter, fields: ReadonlyMap<string, readonly Scalar[]>, quantifier: Quantifier): boolean {
+/** Whether a field is an object, or an array that contains one. */
+export function hasObject(metadata: object, field: string): boolean {
+  let found = false;
+  visitFields(metadata, (name, _value, nested) => {
+    found ||= name === field && nested !== undefined && !Array.isArray(nested);
+  });
+  return found;
+}
+
+interface Subject {
+  readonly id: string;
+  readonly metadata: object;
+  readonly fields: ReadonlyMap<string, readonly Scalar[]>;
+}
+
+function evaluate(filter: Filter, subject: Subject, quantifier: Quantifier): boolean {
   const test = (field: string, isMet: (value: Scalar) => boolean): boolean => {
-    const values = fields.get(field) ?? [];
+    const values = subject.fields.get(field) ?? [];
     return values.length > 0 && values[quantifier](isMet);
   };
   switch (filter.operator) {
     case "and":
-      return filter.filters.every((part) => evaluate(part, fields, quantifier));
+      return filter.filters.every((part) => evaluate(part, subject, quantifier));
     case "or":
-      return filter.filters.some((part) => evaluate(part, fields, quantifier));
+      return filter.filters.some((part) => evaluate(part, subject, quantifier));
     case "not":
-      return !evaluate(filter.filter, fields, "some");
+      return !evaluate(filter.filter, subject, "some");
+    case "ids":
+      return filter.ids.includes(subject.id);
     case "exists":
-      return fields.has(filter.field);
+      return subject.fields.has(filter.field);
     case "in":
       return test(filter.field, (value) => filter.values.includes(value));
+    case "except":
+      return (
+        test(filter.field, (value) => value !== null && !filter.values.includes(value)) ||
+        hasObject(subject.metadata, filter.field)
+      );
     case "range":
       return test(
         filter.field,

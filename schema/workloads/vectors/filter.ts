@@ -10,7 +10,18 @@ export type Filter =
   | { readonly operator: "not"; readonly filter: Filter }
   | { readonly operator: "exists"; readonly field: string }
   | { readonly operator: "in"; readonly field: string; readonly values: readonly Scalar[] }
-  | { readonly operator: "range"; readonly field: string; readonly bounds: readonly Bound[] };
+  /** The field has a value that is neither null nor one of these. No index has this, so it takes longer. */
+  | { readonly operator: "except"; readonly field: string; readonly values: readonly Scalar[] }
+  | { readonly operator: "range"; readonly field: string; readonly bounds: readonly Bound[] }
+  | { readonly operator: "ids"; readonly ids: readonly string[] };
+
+export type FilterCondition = Exclude<Filter, { operator: "and" | "or" | "not" }>;
+
+export function listConditions(filter: Filter | null): FilterCondition[] {
+  if (filter === null) return [];
+  if ("filters" in filter) return filter.filters.flatMap(listConditions);
+  return filter.operator === "not" ? listConditions(filter.filter) : [filter];
+}
 
 export interface Bound {
   readonly operator: "<" | "<=" | ">" | ">=";
@@ -27,7 +38,7 @@ export class FilterError extends Error {
   }
 }
 
-const limits = { conditions: 100, values: 1_000, depth: 8 };
+export const filterLimits = { conditions: 100, values: 1_000, depth: 8 };
 
 const rangeOperators = new Map<string, Bound["operator"]>([
   ["$gt", ">"],
@@ -39,13 +50,15 @@ const rangeOperators = new Map<string, Bound["operator"]>([
 export function describeValue(value: unknown): string {
   if (value === undefined) return "nothing";
   if (typeof value === "string") return "a string";
+  if (typeof value === "bigint") return String(value);
   return Array.isArray(value) ? "an array" : isMap(value) ? "an object" : JSON.stringify(value);
 }
 
 /** Returns why a string or number cannot be stored or compared exactly, or undefined if it can. */
 export function checkScalar(value: unknown): string | undefined {
   if (typeof value === "string" && /\p{Surrogate}/u.test(value)) return "must not contain a lone surrogate";
-  if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return undefined;
+  const isNumber = typeof value === "number" || typeof value === "bigint";
+  if (!isNumber || Math.abs(Number(value)) <= Number.MAX_SAFE_INTEGER) return undefined;
   // Parsing has already rounded it, so two different 64-bit IDs would compare as equal.
   return "is outside the range of exact integers (±2^53); send it as a string";
 }
@@ -74,7 +87,8 @@ class FilterParser {
 
   parse(value: unknown, path: string, depth: number): Filter {
     if (!isMap(value)) return this.#fail(path, `must be an object, got ${describeValue(value)}`);
-    if (depth > limits.depth) return this.#fail("filter", `must be nested at most ${limits.depth} levels deep`);
+    if (depth > filterLimits.depth)
+      return this.#fail("filter", `must be nested at most ${filterLimits.depth} levels deep`);
     const filters = Object.entries(value).flatMap(([name, operand]): Filter[] => {
       const at = `${path}.${name.slice(0, 64)}`;
       if (name === "$and" || name === "$or") {
@@ -113,8 +127,8 @@ class FilterParser {
       filter = { operator: "in", field, values: [this.#scalar(operand, path)] };
     } else if (operator === "$in" || operator === "$nin") {
       if (!Array.isArray(operand)) return this.#fail(path, `must be an array, got ${describeValue(operand)}`);
-      if ((this.#values += operand.length) > limits.values) {
-        return this.#fail("filter", `must have at most ${limits.values} values in $in and $nin`);
+      if ((this.#values += operand.length) > filterLimits.values) {
+        return this.#fail("filter", `must have at most ${filterLimits.values} values in $in and $nin`);
       }
       filter = { operator: "in", field, values: operand.map((item, index) => this.#scalar(item, `${path}[${index}]`)) };
     } else if (operator === "$exists") {
@@ -147,8 +161,8 @@ class FilterParser {
 
   #count(filter: Filter): Filter {
     this.#conditions += 1;
-    return this.#conditions > limits.conditions
-      ? this.#fail("filter", `must have at most ${limits.conditions} conditions`)
+    return this.#conditions > filterLimits.conditions
+      ? this.#fail("filter", `must have at most ${filterLimits.conditions} conditions`)
       : filter;
   }
 

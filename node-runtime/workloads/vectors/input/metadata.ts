@@ -45,12 +45,12 @@ export function parseMetadata(metadata: unknown): string | FieldFault {
 }
 
 /**
- * Calls `visit` for each value, with undefined for an object or an array. Nested fields have dotted names, and the elements of
+ * Calls `visit` for each value, with undefined and the value itself for an object or an array. Nested fields have dotted names, and the elements of
  * an array have the array's name. A date is visited again as a number, under a name for which {@link isDateField} is true.
  */
 export function visitFields(
   metadata: object,
-  visit: (field: string, value: Scalar | undefined) => void,
+  visit: (field: string, value: Scalar | undefined, nested?: object) => void,
   parent?: string,
 ): void {
   for (const [name, value] of Object.entries(metadata) as [string, Scalar | object][]) {
@@ -58,7 +58,8 @@ export function visitFields(
     // No filter can name such a field, and its numbers must not pass for dates.
     if (isDateField(field)) continue;
     const isNested = typeof value === "object" && value !== null;
-    visit(field, isNested ? undefined : value);
+    if (isNested) visit(field, undefined, value);
+    else visit(field, value);
     const date = typeof value === "string" ? parseDate(value) : undefined;
     if (date !== undefined) visit(toDateField(field), date);
     if (isNested) visitFields(value, visit, field);

@@ -1,6 +1,7 @@
 /** The SQLite file of the search index. It contains only copies of the store's data, so it can be deleted at any time. */
 import { DatabaseSync, type SQLInputValue, type StatementSync } from "node:sqlite";
 import { LRUCache } from "lru-cache";
+import { hasObject } from "../match-filter.ts";
 
 /** Increase it if the tables, the tokenizer or the terms change. An index with a different version is rebuilt. */
 export const indexVersion = 2;
@@ -57,6 +58,9 @@ export class IndexDatabase {
       PRAGMA temp_store = MEMORY;
       ${schema}
     `);
+    this.#database.function("has_object", (metadata, field) =>
+      Number(hasObject(JSON.parse(metadata as string) as object, JSON.parse(field as string) as string)),
+    );
   }
 
   exec(sql: string): void {

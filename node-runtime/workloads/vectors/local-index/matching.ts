@@ -11,7 +11,7 @@ const minRowsPerStep = 8;
 /** A condition with more matches is checked row by row instead of through the index. */
 const maxCandidates = { list: 2_000, vectors: 100_000 };
 
-/** A filter without `and` and `not` that matches at most `count` rows, including all that the original matches. */
+/** A filter without `and`, `not` and `except` that matches at most `count` rows, including all that the original matches. */
 interface Candidates {
   readonly filter: Filter;
   readonly count: number;
@@ -108,7 +108,7 @@ export class Matcher {
   }
 
   async #narrow(filter: Filter | null, maxCount: number): Promise<Candidates | undefined> {
-    if (filter === null || filter.operator === "not" || maxCount < 0) return undefined;
+    if (filter === null || filter.operator === "not" || filter.operator === "except" || maxCount < 0) return undefined;
     if (this.#pacer.isDue) await this.#pacer.pause();
     if (!("filters" in filter)) {
       const count = this.#table.countTerms(filter, maxCount + 1);

@@ -1,5 +1,6 @@
 /** Converts metadata to rows of the table `terms`, and filters to SQL conditions on that table. */
 import { hash } from "node:crypto";
+import { listConditions } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { visitFields } from "../input/metadata.ts";
 import type { Filter, Scalar } from "../types.ts";
 
@@ -28,12 +29,6 @@ export function listTerms(metadata: Readonly<Record<string, unknown>>): [field: 
 /** With more conditions, it is cheaper to read a row's terms once and to check all conditions on each. */
 const maxSubqueries = 4;
 
-/** Returns the field of each condition. */
-function listFields(filter: Filter): string[] {
-  if ("field" in filter) return [filter.field];
-  return filter.operator === "not" ? listFields(filter.filter) : filter.filters.flatMap(listFields);
-}
-
 export interface Condition {
   readonly sql: string;
   readonly values: readonly Term[];
@@ -41,15 +36,16 @@ export interface Condition {
 
 /**
  * @param access `probe` returns a condition on the column `d.key`, which checks each row separately. `set` returns a query
- * for the keys of the matching terms, and supports neither `and` nor `not`.
+ * for the keys of the matching terms, and supports none of `and`, `not` and `except`.
  */
 export function toCondition(filter: Filter, collection: number, access: "probe" | "set"): Condition {
   const values: Term[] = [];
-  const bind = (value: Scalar): string => {
-    values.push(toTerm(value));
+  const bindTerm = (term: Term): string => {
+    values.push(term);
     return "?";
   };
-  const fields = listFields(filter);
+  const bind = (value: Scalar): string => bindTerm(toTerm(value));
+  const fields = listConditions(filter).flatMap((condition) => ("field" in condition ? condition.field : []));
   const isOnePass = access === "probe" && fields.length > maxSubqueries;
   const ownTerms = "FROM terms INDEXED BY terms_by_key WHERE key = d.key";
   const select = (test: string): string => {
@@ -65,6 +61,20 @@ export function toCondition(filter: Filter, collection: number, access: "probe" 
         return `(${part.filters.map(render).join(" OR ") || "FALSE"})`;
       case "not":
         return `NOT (${render(part.filter)})`;
+      case "ids": {
+        const ids = `SELECT value FROM json_each(${bindTerm(JSON.stringify(part.ids))})`;
+        const keys = `SELECT key FROM documents WHERE collection = ${collection} AND id IN (${ids})`;
+        return access === "set" ? keys : `d.key IN (${keys})`;
+      }
+      case "except": {
+        const field = bind(part.field);
+        const excluded = [...part.values.map(bind), bindTerm(tags.null), bindTerm(tags.nested)];
+        const hasScalar = select(`field = ${field} AND value NOT IN (${excluded.join(",")})`);
+        const isNested = select(`field = ${bind(part.field)} AND value = ${bindTerm(tags.nested)}`);
+        // Objects and arrays have the same term.
+        const hasObject = `(SELECT has_object(metadata, ${bindTerm(JSON.stringify(part.field))}) FROM documents WHERE key = d.key)`;
+        return `(${hasScalar} OR (${isNested} AND ${hasObject}))`;
+      }
       case "exists":
         return select(`field = ${bind(part.field)}`);
       case "in": {

@@ -1,4 +1,5 @@
 /** The reads of one request from one collection. They return complete results although documents change meanwhile, or fail. */
+import { listConditions } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { compareKeys } from "../../../store/keys.ts";
 import { getValueRevision } from "../../../store/offloaded-store.ts";
 import type { Store } from "../../../store/store.ts";
@@ -40,6 +41,8 @@ interface FindOptions {
 
 export class ClassReader {
   readonly class: ClassSettings;
+  /** Whether Weaviate returns documents that do not match the filter. */
+  readonly isApproximate: boolean;
   readonly #deps: ClassReaderDeps;
   readonly #query: CountQuery;
   readonly #className: string;
@@ -54,6 +57,7 @@ export class ClassReader {
     this.#className = deps.mirror.getClassName(query.uid);
     this.#filters = query.filter === null ? [] : [toFilters(query.filter)];
     this.#hasNegation = this.#filters.some(hasNegation);
+    this.isApproximate = listConditions(query.filter).some(({ operator }) => operator === "except");
   }
 
   track(): TrackedChanges {
@@ -71,11 +75,13 @@ export class ClassReader {
   /** Returns the latest revisions of at least `wanted` documents that match the filter, if there are that many. */
   async find(wanted: number, request: SearchRequest, options: FindOptions = {}): Promise<Match[]> {
     const filters = allOf([...(options.conditions ?? []), ...this.#filters]);
+    const checked = new Map<string, boolean>();
     for (let limit = wanted; ;) {
       using changes = this.track();
       const applied = this.#deps.mirror.applied.value;
       const { matches: candidates, received } = await this.#search({ ...request, limit, ...(filters && { filters }) });
-      const matches = this.#hasNegation ? await this.#confirm(candidates, applied) : candidates;
+      let matches = this.#hasNegation ? await this.#confirm(candidates, applied) : candidates;
+      if (this.isApproximate) matches = await this.#selectMatching(matches, checked);
       const selected = (await options.select?.(matches)) ?? matches;
       if (selected.length >= wanted) return selected;
       if (options.isExact === true) await this.sync();
@@ -109,8 +115,9 @@ export class ClassReader {
       for (const [at, entry] of entries.entries()) {
         if (entry === null) continue;
         const document = decodeDocument(entry.value);
-        if (matchesFilter(filter, document.fields, "some"))
-          found.push({ id: chunk[at] ?? "", revision: entry.modRevision, document });
+        const id = chunk[at] ?? "";
+        if (matchesFilter(filter, document.fields, "some", id))
+          found.push({ id, revision: entry.modRevision, document });
       }
     }
     return found;
@@ -118,6 +125,7 @@ export class ClassReader {
 
   /** Returns undefined if a document may count twice, or if no single instance can count. */
   async count(): Promise<number | undefined> {
+    if (this.isApproximate) return undefined;
     using changes = this.track();
     const { clients, isPartial } = await this.#deps.availability.route(this.#query, false);
     if (isPartial) return undefined;
@@ -130,6 +138,21 @@ export class ClassReader {
     await this.sync();
     const isExact = !changes.list().some(({ type }) => type === "replace" || this.#hasNegation);
     return isExact ? Number(reply.single_result.objects_count) : undefined;
+  }
+
+  /** @param checked the results of earlier calls, by UUID */
+  async #selectMatching(candidates: readonly Match[], checked: Map<string, boolean>): Promise<Match[]> {
+    for (const chunk of toChunks(candidates.filter(({ result }) => !checked.has(result.metadata.id)))) {
+      const documents = await this.load(chunk, false);
+      for (const [at, { id, result }] of chunk.entries()) {
+        const metadata = documents[at] && (JSON.parse(documents[at].metadata) as object);
+        checked.set(
+          result.metadata.id,
+          metadata !== undefined && matchesFilter(this.#query.filter, metadata, "some", id),
+        );
+      }
+    }
+    return candidates.filter(({ result }) => checked.get(result.metadata.id));
   }
 
   /** Checks the objects that were written after this revision against etcd. */

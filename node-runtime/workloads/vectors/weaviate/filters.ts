@@ -83,16 +83,21 @@ function hasAnyTerm(terms: readonly string[]): Filters {
   return terms.length === 0 ? { operator: "NOT", filters: [hasAnyTerm([anyTerm])] } : containsAny("terms", terms);
 }
 
-export function toFilters(filter: Filter): Filters {
+/** The terms cannot express `except`. So the result matches more documents than such a filter, and they must be checked. */
+export function toFilters(filter: Filter, isNegated = false): Filters {
   switch (filter.operator) {
     case "and":
     case "or": {
-      const [first, ...rest] = filter.filters.map(toFilters);
+      const [first, ...rest] = filter.filters.map((part) => toFilters(part, isNegated));
       if (first !== undefined && rest.length === 0) return first;
       return { operator: filter.operator === "and" ? "AND" : "OR", filters: [first ?? [], rest].flat() };
     }
     case "not":
-      return { operator: "NOT", filters: [toFilters(filter.filter)] };
+      return { operator: "NOT", filters: [toFilters(filter.filter, !isNegated)] };
+    case "ids":
+      return filter.ids.length === 0 ? hasAnyTerm([]) : selectIds(filter.ids);
+    case "except":
+      return hasAnyTerm(isNegated ? [] : [digest([filter.field])]);
     case "exists":
       return hasAnyTerm([digest([filter.field])]);
     case "in":

@@ -3,6 +3,7 @@ import { compareKeys, getPrefixEnd } from "../../../store/keys.ts";
 import type { Store } from "../../../store/store.ts";
 import { documentKey } from "../layout.ts";
 import type { ListQuery } from "../local-index/protocol.ts";
+import type { Filter } from "../types.ts";
 import { listReplaced } from "./change-log.ts";
 import { encodeId, selectIds } from "./filters.ts";
 import type { Filters } from "./generated/messages.ts";
@@ -39,10 +40,11 @@ export async function listVersions(
 /** Can omit a document that is replaced meanwhile. */
 async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, query: ListQuery): Promise<Version[]> {
   const { uid, filter, limit, allowsStale } = query;
+  if (filter !== null && namesFewIds(filter)) return listSparse(reader, query.after, limit);
   const prefix = documentKey(uid);
   const found: Version[] = [];
   for (let [after, checked] = [query.after, 0]; found.length < limit;) {
-    if (filter !== null && found.length + 1 < checked * minMatchShare)
+    if (filter !== null && !reader.isApproximate && found.length + 1 < checked * minMatchShare)
       return found.concat(await listSparse(reader, after, limit - found.length));
     const { entries, more } = await store.range({
       start: `${prefix}${after}\0`,
@@ -58,6 +60,11 @@ async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, que
     [after, checked] = [ids.at(-1) ?? "", checked + ids.length];
   }
   return found;
+}
+
+function namesFewIds(filter: Filter): boolean {
+  if (filter.operator === "and") return filter.filters.some(namesFewIds);
+  return filter.operator === "ids" && filter.ids.length <= fewMatches;
 }
 
 async function listSparse(reader: ClassReader, after: string, limit: number): Promise<Version[]> {

@@ -1,5 +1,6 @@
 /** The searches, lists and counts of the Weaviate engine. */
 import { isDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
+import { listConditions } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { toChunks } from "../chunks.ts";
 import { countListed } from "../count.ts";
@@ -76,7 +77,5 @@ export class Queries {
 }
 
 function hasDateRange(filter: Filter | null): boolean {
-  if (filter === null) return false;
-  if ("field" in filter) return isDateField(filter.field);
-  return filter.operator === "not" ? hasDateRange(filter.filter) : filter.filters.some(hasDateRange);
+  return listConditions(filter).some((condition) => "field" in condition && isDateField(condition.field));
 }
