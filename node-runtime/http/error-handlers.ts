@@ -234,7 +234,9 @@ export function handleClientError(error: NodeJS.ErrnoException, socket: Socket):
       ? ["request-timeout", "the request did not arrive in time"]
       : error.code === "HPE_HEADER_OVERFLOW"
         ? ["headers-too-large", "the headers are larger than 16 KiB"]
-        : ["invalid-request", "the request is not valid HTTP/1.1 (RFC 9112)"];
+        : error.code === "HPE_PAUSED_H2_UPGRADE"
+          ? ["invalid-request", "the node supports neither HTTP/2 nor gRPC; use HTTP/1.1"]
+          : ["invalid-request", "the request is not valid HTTP/1.1 (RFC 9112)"];
   const { status } = problemCodes[code];
   const body = JSON.stringify(problemDocument(new ApiProblem(code, detail), "about:blank"));
   socket.end(

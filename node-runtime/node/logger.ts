@@ -15,9 +15,11 @@ import { version } from "./version.ts";
 const secretPaths = [
   "req.headers.authorization",
   'req.headers["x-api-key"]',
+  'req.headers["api-key"]',
   "req.headers.cookie",
   "headers.authorization",
   'headers["x-api-key"]',
+  'headers["api-key"]',
   "*.adminToken",
   "*.apiKeys",
   "*.secretAccessKey",

@@ -170,9 +170,9 @@ export interface Workload {
   /** What the clients of an emulated server expect from two routes that the node itself owns. */
   readonly emulation?: {
     /** The response to `GET /` if the client does not ask for HTML. */
-    banner: string;
+    banner: string | object;
     /** Additional fields of `GET /api/status`. */
-    status: Readonly<Record<string, unknown>>;
+    status?: Readonly<Record<string, unknown>>;
   };
   /** Rewrites the URL of every request before routing, for path parameters that contain slashes. */
   rewriteUrl?(url: string): string;

@@ -38,7 +38,10 @@ export interface RouteClass {
 export interface RouteTable {
   /** By name: lowercase letters, and not the name of a built-in route of the load balancer such as `read` or `write`. */
   classes: Readonly<Record<string, RouteClass>>;
-  /** The first match wins. `path` is a regular expression for the start of the path. Without `methods`, all match. */
+  /**
+   * The first match wins. `path` is a regular expression for the start of the path. Without `methods`, all match.
+   * The class may also be `search`, the load balancer's route with its own rate limit and cache.
+   */
   matches: readonly {
     methods?: readonly ("GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE")[];
     path: string;

@@ -80,7 +80,9 @@ const hashDigits = ["a", "b", "c", "d", "e", "f", "g", "h"];
 /** Returns the nginx variables of the credential headers. The nodes read the same headers. */
 function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
   const named = security.auth.providers.flatMap((provider) => (provider.type === "api_key" ? [provider.header] : []));
-  const names = ["authorization", "x-api-key", ...named].map((name) => name.toLowerCase().replaceAll("-", "_"));
+  const names = ["authorization", "x-api-key", ...named, "api-key"].map((name) =>
+    name.toLowerCase().replaceAll("-", "_"),
+  );
   return [...new Set(names)].map((name) => `$http_${name}`);
 }
 

@@ -116,7 +116,7 @@ export function keyHeaders({ auth }: NodeConfig["security"]): readonly string[] 
   const named = auth.providers.flatMap((provider) =>
     provider.type === "api_key" ? [provider.header.toLowerCase()] : [],
   );
-  return [...new Set(["x-api-key", ...named])];
+  return [...new Set(["x-api-key", ...named, "api-key"])];
 }
 
 /** Only a bearer credential can be a token from another issuer. */

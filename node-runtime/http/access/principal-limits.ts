@@ -10,6 +10,8 @@ export interface PrincipalLimits extends AccessScope {
   tokens: Quota | undefined;
   /** The amount depends on the request body, so the route takes it. Undefined if there is no limit. */
   documents: Quota | undefined;
+  /** For a batch of searches. A route with one search declares `config.quota` instead. */
+  searches: Quota | undefined;
 }
 
 /** Cached per principal, because every request reads them. */
@@ -19,11 +21,11 @@ export function getPrincipalLimits(principal: Principal): PrincipalLimits {
   const cached = limits.get(principal);
   if (cached !== undefined) return cached;
   const { name: key, quotas, scope = defaultScope } = principal;
-  const [tokens, documents] = (["tokens", "documents"] as const).map((kind) => {
+  const [tokens, documents, searches] = (["tokens", "documents", "searches"] as const).map((kind) => {
     const limit = quotas[kind];
     return limit === undefined ? undefined : { key, kind, limit };
   });
-  const created = { ...scope, tokens, documents };
+  const created = { ...scope, tokens, documents, searches };
   limits.set(principal, created);
   return created;
 }

@@ -25,6 +25,7 @@ export interface CollectionRequest {
   readonly dimension?: number | undefined;
   readonly distance?: Distance | undefined;
   readonly embed?: boolean | undefined;
+  readonly vectorName?: string | undefined;
 }
 
 export interface StoredCollection extends Collection {
@@ -110,7 +111,7 @@ export class Collections {
   }
 
   /** Fills in the defaults. An embedding model determines the dimension. */
-  async define({ name, dimension, distance, embed }: CollectionRequest): Promise<Collection> {
+  async define({ name, dimension, distance, embed, vectorName }: CollectionRequest): Promise<Collection> {
     const { settings, embedder, now } = this.#deps;
     const { embedding, ...defaults } = settings();
     if (embed === true && embedding === null) throw invalidBody("embed", "needs vectors.embedding in the cluster spec");
@@ -124,6 +125,7 @@ export class Collections {
       name,
       uid: randomBytes(8).toString("hex"),
       embeddingModel,
+      vectorName,
       createdAt: new Date(now()).toISOString(),
       dimension: modelDimension ?? dimension ?? defaults.dimension,
       distance: distance ?? defaults.distance,

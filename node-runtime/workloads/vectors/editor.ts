@@ -6,7 +6,7 @@ import { toChunks } from "./chunks.ts";
 import type { StoredCollection } from "./collections.ts";
 import { type CurrentDocument, type Plan } from "./document-store.ts";
 import { parseMetadata } from "./input/metadata.ts";
-import type { MetadataUpdate, Selection } from "./input/selection.ts";
+import type { Selection, Update } from "./input/selection.ts";
 import { documentKey, encodeDocument } from "./layout.ts";
 import { matchesFilter } from "./match-filter.ts";
 import { invalidBody } from "./problems.ts";
@@ -40,7 +40,7 @@ export class Editor {
     scope: Scope,
     name: string,
     selection: Selection,
-    update: MetadataUpdate,
+    update: Update,
     { quota, signal }: { quota: Quota | undefined; signal: AbortSignal },
   ): Promise<number> {
     const { collections, documents, capacity, engine, barrier, metrics, quotas, now } = this.#deps;
@@ -48,7 +48,7 @@ export class Editor {
     if (collection === undefined) return 0;
     engine.requireWritable?.(collection.uid, hasFilter(scope));
     const edit = this.#prepare(scope, collection, selection, signal, (id, document) =>
-      encodeDocument({ ...document, metadata: applyUpdate(scope, id, document, update) }),
+      applyUpdate(scope, id, document, update),
     );
     const expected = await this.#dryRun(edit);
     if (expected === 0) return 0;
@@ -149,7 +149,7 @@ export class Editor {
   }
 
   /** Reads only the documents that have changed since the index listed them. */
-  async #deleteMatching(collection: StoredCollection, filter: Filter, signal: AbortSignal): Promise<number> {
+  async #deleteMatching(collection: StoredCollection, filter: Filter | null, signal: AbortSignal): Promise<number> {
     const { documents, settings, store, revisionShift } = this.#deps;
     const { plan } = this.#prepare(null, collection, { filter }, signal, () => null);
     let deleted = 0;
@@ -181,18 +181,12 @@ export class Editor {
   }
 }
 
-/** @returns the new metadata as JSON text */
-function applyUpdate(
-  scope: Scope,
-  id: string,
-  { fields }: CurrentDocument,
-  { replaces, set, unset }: MetadataUpdate,
-): string {
-  const kept = replaces ? [] : Object.entries(fields).filter(([name]) => !unset.has(name));
-  const updated = { ...Object.fromEntries(kept), ...set };
+/** @returns the document's new value */
+function applyUpdate(scope: Scope, id: string, document: CurrentDocument, { field, apply }: Update): string {
+  const { content, fields: updated } = apply(document);
   const subject = `the new metadata of document ${JSON.stringify(id)}`;
   const metadata = parseMetadata(updated);
-  if (typeof metadata !== "string") throw invalidBody("set", `${subject} ${metadata.message}`);
+  if (typeof metadata !== "string") throw invalidBody(field, `${subject} ${metadata.message}`);
   if (!mayWrite(scope, updated)) throw new ApiProblem("forbidden", `${subject} ${outsideFilter}`);
-  return metadata;
+  return encodeDocument({ content, metadata, vector: document.vector });
 }

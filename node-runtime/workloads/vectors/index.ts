@@ -19,9 +19,11 @@ import { WriteParser } from "./input/write-parser.ts";
 import { documentsPrefix } from "./layout.ts";
 import { createVectorMetrics } from "./metrics.ts";
 import { Monitor } from "./monitor.ts";
+import { versionInfo } from "./qdrant/routes.ts";
 import { ReadBarrier } from "./read-barrier.ts";
 import { Reader } from "./reader.ts";
 import { metricsRoute, vectorRoutes } from "./routes/index.ts";
+import { WriteAdmission } from "./routes/write-admission.ts";
 import { Searcher } from "./searcher.ts";
 import { vectorSettings } from "./settings.ts";
 import { Exporter } from "./transfer/exporter.ts";
@@ -49,6 +51,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
   const services = {
     settings,
     parser,
+    admission: new WriteAdmission(settings),
     writer,
     collections: base.collections,
     aliases: new Aliases(base),
@@ -80,6 +83,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
       vectorRoutes(app, services);
       if (context.config().monitoring.enabled) metricsRoute(app, context.metrics);
     },
+    emulation: { banner: versionInfo },
     health: () => Promise.resolve(monitor.health()),
     redundancy: () => engine.redundancy?.() ?? { missingCopies: 0, acceptsWrites: true },
     formatVersion: () => engine.formatVersion,

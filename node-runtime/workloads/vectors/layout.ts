@@ -1,6 +1,6 @@
 /**
  * The workload's keys and values in the store (format version 2):
- * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, created_at, importing?}`
+ * - `vectors/collections/NAME`: `{format, uid, dimension, distance, embedding_model, vector_name?, created_at, importing?}`
  * - `vectors/aliases/all`: `{format, aliases: [[ALIAS, COLLECTION]]}`. With one key, a reader never sees a part of a change
  * - `vectors/documents/UID/ID`: `{content | content_zstd, metadata, vector}`; a vector is little-endian float32 in base64.
  *   With Weaviate, the value is later replaced by `@REVISION:DIGEST`. Version 1 is the same without such references
@@ -38,6 +38,7 @@ const storedCollection = z.object({
   dimension: z.int().min(1),
   distance: z.enum(["cosine", "dot", "l2"]),
   embedding_model: z.string().nullable(),
+  vector_name: z.string().optional(),
   created_at: z.string(),
   importing: z.literal(true).optional(),
 });
@@ -47,6 +48,7 @@ export function encodeCollection({
   dimension,
   distance,
   embeddingModel,
+  vectorName,
   createdAt,
   isImporting,
 }: Collection): string {
@@ -56,6 +58,7 @@ export function encodeCollection({
     dimension,
     distance,
     embedding_model: embeddingModel,
+    vector_name: vectorName,
     created_at: createdAt,
     importing: isImporting,
   });
@@ -69,7 +72,11 @@ export function decodeCollection({ key, value }: Pick<Entry, "key" | "value">): 
     throw new StoreFormatError(`collection ${name} has a format that this release cannot read; upgrade the node`);
   }
   const { uid, dimension, distance, embedding_model: embeddingModel, created_at: createdAt } = data;
-  return { name, uid, dimension, distance, embeddingModel, createdAt, ...(data.importing && { isImporting: true }) };
+  const optional = {
+    ...(data.vector_name !== undefined && { vectorName: data.vector_name }),
+    ...(data.importing && { isImporting: true as const }),
+  };
+  return { name, uid, dimension, distance, embeddingModel, createdAt, ...optional };
 }
 
 const storedAliases = z.object({ format: z.literal(1), aliases: z.array(z.tuple([z.string(), z.string()])) });
@@ -115,7 +122,16 @@ export function readContent(content: StoredDocument["content"]): string | null {
 export function encodeDocument({ content, metadata, vector }: StoredDocument): string {
   const text =
     content instanceof Uint8Array ? `"content_zstd":"${toBase64(content)}"` : `"content":${JSON.stringify(content)}`;
-  return `{${text},"metadata":${metadata},"vector":${vector === null ? "null" : `"${toBase64(vector)}"`}}`;
+  return `{${text},"metadata":${metadata},"vector":${encodeVector(vector)}}`;
+}
+
+/** Returns JSON text. */
+export function encodeVector(vector: Float32Array | null): string {
+  return vector === null ? "null" : `"${toBase64(vector)}"`;
+}
+
+export function decodeVector(base64: string | null): Float32Array | null {
+  return base64 === null ? null : toVector(Buffer.from(base64, "base64"));
 }
 
 /** Returns the metadata both as text and parsed. */
@@ -130,7 +146,7 @@ export function decodeDocument(value: string): StoredDocument & { readonly field
     content: stored.content_zstd === undefined ? (stored.content ?? null) : Buffer.from(stored.content_zstd, "base64"),
     metadata: JSON.stringify(stored.metadata),
     fields: stored.metadata,
-    vector: stored.vector === null ? null : toVector(Buffer.from(stored.vector, "base64")),
+    vector: decodeVector(stored.vector),
   };
 }
 

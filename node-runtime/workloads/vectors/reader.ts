@@ -1,5 +1,6 @@
 /** Gets, lists and counts documents, and describes collections. */
 import type { JsonParts } from "../../http/send-json.ts";
+import { getPrefixEnd } from "../../store/keys.ts";
 import type { Collections } from "./collections.ts";
 import type { VectorContext } from "./context.ts";
 import type { CurrentDocument } from "./document-store.ts";
@@ -9,7 +10,7 @@ import { type CollectionDescription, describeCollection, type Monitor } from "./
 import { collectionNotFound } from "./problems.ts";
 import { allowsStale, type ConsistencyLevel } from "./read-barrier.ts";
 import { allowsName, hasFilter, mayRead, restrictFilter, type Scope } from "./scope.ts";
-import type { DocumentView, Filter } from "./types.ts";
+import type { Collection, DocumentView, Filter } from "./types.ts";
 
 interface ReaderDeps extends VectorContext {
   readonly collections: Collections;
@@ -68,6 +69,32 @@ export class Reader {
     );
   }
 
+  /** Returns the IDs of the documents that {@link list} would return. */
+  async listIds(
+    scope: Scope,
+    name: string,
+    { filter, after, limit }: Pick<ListQuery, "filter" | "after" | "limit">,
+    level: Level,
+  ): Promise<string[]> {
+    const { barrier, collections, engine, store } = this.#deps;
+    const query = { filter: restrictFilter(scope, filter), after, limit, ...this.#getOptions(scope, level) };
+    await barrier.pass(level);
+    return collections.useIndexed(scope, name, async (indexed) => {
+      if (indexed === undefined) return [];
+      const { uid } = indexed.collection;
+      if (query.filter !== null) return (await engine.listRevisions({ ...query, uid })).map(({ id }) => id);
+      const prefix = documentKey(uid);
+      const { entries } = await store.range({
+        start: `${prefix}${after}\0`,
+        end: getPrefixEnd(prefix) ?? "",
+        limit,
+        keysOnly: true,
+        consistency: query.allowsStale === true ? "stale" : "linearizable",
+      });
+      return entries.map(({ key }) => key.slice(prefix.length));
+    });
+  }
+
   async count(scope: Scope, name: string, filter: Filter | null, level: Level): Promise<number> {
     const { barrier, collections, engine } = this.#deps;
     const query = { filter: restrictFilter(scope, filter), ...this.#getOptions(scope, level) };
@@ -75,6 +102,17 @@ export class Reader {
     return collections.useIndexed(scope, name, async (indexed) =>
       indexed === undefined ? 0 : engine.count({ ...query, uid: indexed.collection.uid }),
     );
+  }
+
+  /** Follows an alias. Unlike {@link getCollection}, it counts nothing, so it is cheap. */
+  async findCollection(scope: Scope, name: string, level: Level): Promise<Collection | undefined> {
+    await this.#deps.barrier.pass(level);
+    return this.#deps.collections.findIndexed(scope, name)?.collection;
+  }
+
+  async listNames(scope: Scope, level: Level): Promise<string[]> {
+    await this.#deps.barrier.pass(level);
+    return [...this.#deps.engine.collections.keys()].filter((name) => allowsName(scope, name)).sort();
   }
 
   async listCollections(scope: Scope, level: Level): Promise<ScopedDescription[]> {

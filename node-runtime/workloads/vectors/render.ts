@@ -1,15 +1,17 @@
 /** Renders documents as JSON text. The metadata is already text, so it is not parsed again. */
 import type { JsonParts } from "../../http/send-json.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import { readContent, type StoredDocument } from "./layout.ts";
+import { encodeVector, readContent, type StoredDocument } from "./layout.ts";
 import type { DocumentView } from "./types.ts";
 
-const maxResponseLength = 64 * 1024 * 1024;
+export const maxResponseLength = 64 * 1024 * 1024;
 
 /** @param scores JSON members to put after the ID, each followed by a comma */
 export function renderDocument(id: string, document: StoredDocument, view: DocumentView, scores = ""): string {
   const content = JSON.stringify(readContent(document.content));
-  const vector = view.includeVector ? `,"vector":${renderVector(document.vector)}` : "";
+  const vector = view.includeVector
+    ? `,"vector":${(view.encodesVector ? encodeVector : renderVector)(document.vector)}`
+    : "";
   return `{"id":${JSON.stringify(id)},${scores}"content":${content},"${view.metadataField}":${document.metadata}${vector}}`;
 }
 
@@ -43,7 +45,7 @@ export class DocumentList {
   }
 }
 
-function renderVector(vector: Float32Array | null): string {
+export function renderVector(vector: Float32Array | null): string {
   return vector === null ? "null" : JSON.stringify(Array.from(vector, shortenFloat32));
 }
 

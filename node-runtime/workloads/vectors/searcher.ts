@@ -1,6 +1,7 @@
 /** Runs searches: chooses the mode, embeds the query, and caches results. */
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
+import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
 import type { JsonParts } from "../../http/send-json.ts";
 import type { VectorContext } from "./context.ts";
 import type { Collections } from "./collections.ts";
@@ -19,6 +20,14 @@ interface SearcherDeps extends VectorContext {
   readonly collections: Collections;
 }
 
+export interface SearchResults {
+  /** Undefined if the default collection does not exist yet. */
+  readonly collection: Collection | undefined;
+  readonly mode: SearchMode;
+  /** A JSON array. */
+  readonly results: JsonParts;
+}
+
 export class Searcher {
   readonly #deps: SearcherDeps;
   /** Replaced when the config changes, because results depend on it. */
@@ -28,11 +37,8 @@ export class Searcher {
     this.#deps = deps;
   }
 
-  /**
-   * @param body the request body, which identifies the search in the cache
-   * @returns the response body
-   */
-  async search(scope: Scope, name: string, request: SearchRequest, body: Buffer): Promise<JsonParts> {
+  /** @param body identifies the search in the cache */
+  async search(scope: Scope, name: string, request: SearchRequest, body: Buffer): Promise<SearchResults> {
     const startedAt = performance.now();
     const { collections, engine, barrier, embedder, metrics } = this.#deps;
     const settings = this.#deps.settings();
@@ -86,10 +92,24 @@ export class Searcher {
         }
         metrics.searches[mode].inc();
         metrics.searchDuration.observe((performance.now() - startedAt) / 1000);
-        return [`{"collection":"${name}","mode":"${mode}","results":`, ...results, "}"];
+        return { collection: indexed?.collection, mode, results };
       });
     } catch (error) {
       throw signal?.aborted === true ? searchTimedOut() : error;
+    }
+  }
+
+  /** Takes the quota for a request that has several searches, and refunds it if the request fails. */
+  async withQuota<Result>(quota: Quota | undefined, count: number, run: () => Promise<Result>): Promise<Result> {
+    const { quotas, now } = this.#deps;
+    if (quota === undefined) return run();
+    const takenAt = now();
+    if (!(await quotas.take(quota, count))) throw quotaExceeded(quota, quotas.resetsAt(), now());
+    try {
+      return await run();
+    } catch (error) {
+      quotas.refund(quota, takenAt, count);
+      throw error;
     }
   }
 

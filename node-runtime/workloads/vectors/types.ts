@@ -12,6 +12,8 @@ export interface Collection {
   readonly distance: Distance;
   /** Null if the node does not embed text for this collection. */
   readonly embeddingModel: string | null;
+  /** What Qdrant's clients call the vector, if it has a name. */
+  readonly vectorName?: string | undefined;
   readonly createdAt: string;
   /** Set until an import has stored all documents. Until then, the collection can only be deleted. */
   readonly isImporting?: true;
@@ -20,6 +22,8 @@ export interface Collection {
 /** How a response presents documents. */
 export interface DocumentView {
   readonly includeVector: boolean;
+  /** Renders the vector as in the store, which is much cheaper for a caller that parses the result again. */
+  readonly encodesVector?: true;
   /** The `/vectors` routes call the metadata `payload`. */
   readonly metadataField: "metadata" | "payload";
 }

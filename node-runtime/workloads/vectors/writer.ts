@@ -107,7 +107,7 @@ export class Writer {
     }
     const invalid = batch.errors.length;
     if (hasFilter(scope)) {
-      const field = request.kind === "vector" ? "payload" : "metadata";
+      const field = request.kind === "vector" || request.kind === "points" ? "payload" : "metadata";
       for (const document of request.documents) {
         if (!mayWrite(scope, JSON.parse(document.metadata) as Record<string, unknown>))
           batch.reject(document, field, outsideFilter);

@@ -1,6 +1,13 @@
 import type { RouteClass, WorkloadRoutes } from "../routes.ts";
 
+/** Of the Qdrant API. */
+const points = "/collections/[^/]+/points";
+
 const writePath = "/api/v1/(?:documents(?:/batch|/delete|/update)?|vectors)$";
+
+export function formatQdrantError(_status: number, detail: string): Record<string, unknown> {
+  return { status: { error: detail }, time: 0 };
+}
 
 const ingest: RouteClass = {
   kind: "write",
@@ -8,7 +15,11 @@ const ingest: RouteClass = {
   retry: "unsent",
   // A node responds after it has embedded and indexed the whole batch.
   timeout: (spec) => spec.loadBalancer.timeouts.inference,
-  maxBody: { size: (spec) => spec.vectors.writes.maxBody, path: writePath, description: "vectors.writes.max_body" },
+  maxBody: {
+    size: (spec) => spec.vectors.writes.maxBody,
+    path: `(?:${writePath}|${points}$)`,
+    description: "vectors.writes.max_body",
+  },
 };
 
 const importPath = "/api/v1/collections/[^/]+/import$";
@@ -41,8 +52,17 @@ export const routes: WorkloadRoutes = {
       { methods: ["POST"], path: "/api/v1/documents/(?:list|count)$", class: "query" },
       { methods: ["GET"], path: "/api/v1/collections/[^/]+/export$", class: "export" },
       { methods: ["PUT"], path: importPath, class: "import" },
+      { methods: ["PUT"], path: `${points}(?:/payload)?$`, class: "batch" },
+      { methods: ["POST"], path: `${points}/(?:delete|payload(?:/delete|/clear)?)$`, class: "batch" },
+      { methods: ["POST"], path: `${points}(?:/scroll|/count)?$`, class: "query" },
+      { methods: ["POST"], path: `${points}/(?:query|search)(?:/batch)?$`, class: "search" },
     ],
   },
-  untimed: ["/api/v1/documents/(batch|delete|update)", "/api/v1/collections/:name/(export|import)"],
+  errorDocument: { path: "/(?:collections|aliases)", format: formatQdrantError },
+  untimed: [
+    "/api/v1/documents/(batch|delete|update)",
+    "/api/v1/collections/:name/(export|import)",
+    "/collections/:name/points(/delete|/scroll|/payload.*)?",
+  ],
   openApiFile: "openapi-grape.json",
 };

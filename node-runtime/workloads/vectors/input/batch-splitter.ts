@@ -34,6 +34,7 @@ class Pieces {
 export class BatchSplitter {
   count = 0;
   readonly #maxCount: number;
+  readonly #field: string;
   readonly #envelope = new Pieces();
   readonly #document = new Pieces();
   #list: "before" | "inside" | "after" = "before";
@@ -42,8 +43,10 @@ export class BatchSplitter {
   /** 1 if the previous chunk ended with the backslash of an escape. */
   #skip = 0;
 
-  constructor(maxCount: number) {
+  /** @param field the name of the array, for errors */
+  constructor(maxCount: number, field = "documents") {
     this.#maxCount = maxCount;
+    this.#field = field;
   }
 
   /**
@@ -55,7 +58,7 @@ export class BatchSplitter {
     let start = 0;
     for (let at = this.#findDelimiter(chunk, this.#skip); at !== -1; at = this.#findDelimiter(chunk, at + 1)) {
       if (chunk[at] === openBracket) {
-        if (this.#list !== "before") throw invalidBody("", "must have only one array, documents");
+        if (this.#list !== "before") throw invalidBody("", `must have only one array, ${this.#field}`);
         this.#envelope.add(chunk.subarray(start, at + 1));
         [this.#list, start] = ["inside", at + 1];
       } else if (this.#list === "inside") {
@@ -74,7 +77,7 @@ export class BatchSplitter {
    */
   end(): Buffer {
     const envelope = this.#envelope.take();
-    if (envelope === null) throw invalidBody("", `has more than ${maxDocumentBytes} bytes outside of documents`);
+    if (envelope === null) throw invalidBody("", `has more than ${maxDocumentBytes} bytes outside of ${this.#field}`);
     return envelope;
   }
 
@@ -83,7 +86,7 @@ export class BatchSplitter {
     const isOnly = this.#list === "after" && this.count === 0;
     if (isOnly && bytes !== null && !/[^ \t\r\n]/.test(bytes.toString("latin1"))) return [];
     if ((this.count += 1) <= this.#maxCount) return [bytes];
-    throw invalidBody("documents", `has more items than vectors.writes.max_batch_size (${this.#maxCount})`);
+    throw invalidBody(this.#field, `has more items than vectors.writes.max_batch_size (${this.#maxCount})`);
   }
 
   /** Returns the position of the next opening bracket, comma or end of a value of the top-level object, or -1. */

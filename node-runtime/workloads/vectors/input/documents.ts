@@ -17,13 +17,14 @@ const maxContentBytes = 512 * 1024;
 
 const id = fields.documentId.describe("Default: a random UUID").nullish();
 
+export const contentField = fields.text.refine(
+  (content) => Buffer.byteLength(JSON.stringify(content)) <= maxContentBytes + 2,
+  "must have at most 512 KiB as JSON; split the text into several documents",
+);
+
 const batchDocument = z.strictObject({
   id,
-  content: fields.text
-    .refine(
-      (content) => Buffer.byteLength(JSON.stringify(content)) <= maxContentBytes + 2,
-      "must have at most 512 KiB as JSON; split the text into several documents",
-    )
+  content: contentField
     .describe("Text for keyword search. It is embedded if the collection has a model and there is no vector")
     .nullish(),
   metadata: fields.objectField.optional(),
@@ -45,7 +46,11 @@ const batchEnvelope = writeBodies.batch.extend({
   documents: z.custom<unknown[]>(Array.isArray, "must be an array of documents"),
 });
 
-export type WriteKind = keyof typeof writeBodies;
+/** `points` is an upsert of the Qdrant API. */
+export type WriteKind = keyof typeof writeBodies | "points";
+
+/** The field of the body that has the documents, if there are several. */
+export const listFields: Partial<Record<WriteKind, string>> = { batch: "documents", points: "points" };
 
 export interface ParseOptions {
   readonly kind: WriteKind;
@@ -53,6 +58,8 @@ export interface ParseOptions {
   readonly compression: boolean;
   /** Unless the valid documents are to be written, parsing stops after the first errors. */
   readonly partial?: boolean;
+  /** Accepts a document with neither content nor a vector, which Qdrant's clients can create. */
+  readonly allowsEmpty?: boolean;
 }
 
 export interface DocumentInput extends StoredDocument {
@@ -61,6 +68,8 @@ export interface DocumentInput extends StoredDocument {
   readonly id: string;
   /** False if the ID was generated. */
   readonly hasId: boolean;
+  /** What the request calls the vector. */
+  readonly vectorName?: string;
 }
 
 export interface DocumentError extends fields.FieldFault {
@@ -79,22 +88,45 @@ export interface ParsedWrite {
 
 export type ParsedItems = Pick<ParsedWrite, "count" | "documents" | "errors">;
 
+/** How an API writes documents. */
+export interface WriteFormat {
+  /** @throws ApiProblem */
+  parseJson(text: Buffer): unknown;
+  /** @throws ApiProblem */
+  parseEnvelope(body: Buffer, kind: WriteKind): { collection?: string | undefined; documents: readonly unknown[] };
+  /** The ID is null if the request has none. */
+  parseItem(
+    item: unknown,
+    options: ParseOptions,
+  ): { id: string | null } & (Omit<DocumentInput, "index" | "id" | "hasId"> | fields.FieldFault);
+}
+
+export const nativeFormat: WriteFormat = {
+  parseJson: fields.parseJsonBody,
+  parseEnvelope: (body, kind) => {
+    if (body.length > fields.smallBodyBytes) checkShape(body, fields.documentShape);
+    const parsed = fields.parseJsonBody(body);
+    return kind === "document" || kind === "vector"
+      ? { collection: fields.parseFields(writeBodies[kind], parsed).collection, documents: [parsed] }
+      : fields.parseFields(batchEnvelope, parsed);
+  },
+  parseItem: (item, options) => ({
+    id: isMap(item) && typeof item["id"] === "string" ? item["id"].slice(0, 512) : null,
+    ...parseDocument(item, options),
+  }),
+};
+
 /** @throws ApiProblem if the request as a whole is invalid */
-export function parseWrite(body: Buffer, options: ParseOptions): ParsedWrite {
+export function parseWrite(body: Buffer, options: ParseOptions, format = nativeFormat): ParsedWrite {
   const { kind, maxBatchSize } = options;
-  if (body.length > fields.smallBodyBytes) checkShape(body, fields.documentShape);
-  const parsed = fields.parseJsonBody(body);
-  const { collection, documents: items } =
-    kind === "batch"
-      ? fields.parseFields(batchEnvelope, parsed)
-      : { collection: fields.parseFields(writeBodies[kind], parsed).collection, documents: [parsed] };
+  const { collection, documents: items } = format.parseEnvelope(body, kind);
   if (items.length > maxBatchSize) {
     throw invalidBody(
-      "documents",
+      listFields[kind] ?? "",
       `has ${items.length} items, more than vectors.writes.max_batch_size (${maxBatchSize})`,
     );
   }
-  return { kind, collection, ...parseItems(items, 0, options) };
+  return { kind, collection, ...parseItems(items, 0, options, format) };
 }
 
 /**
@@ -106,37 +138,40 @@ export function parseBatchPart(
   texts: readonly (Uint8Array | null)[],
   first: number,
   options: ParseOptions,
+  format = nativeFormat,
 ): ParsedItems {
   const items = texts.map((text, at) => {
     if (text === null || (text.length > fields.smallBodyBytes && findExcess(toBytes(text), fields.documentShape)))
       return tooLarge;
     try {
-      return fields.parseJsonBody(toBytes(text));
+      return format.parseJson(toBytes(text));
     } catch (error) {
-      throw invalidBody(`documents[${first + at}]`, (error as Error).message.replace(/^body: /, ""));
+      throw invalidBody(`${listFields[options.kind]}[${first + at}]`, (error as Error).message.replace(/^body: /, ""));
     }
   });
-  return parseItems(items, first, options);
+  return parseItems(items, first, options, format);
 }
 
 const tooLarge: fields.FieldFault = { field: "", message: "is too large; split it into several documents" };
 
-function parseItems(items: readonly unknown[], first: number, options: ParseOptions): ParsedItems {
+function parseItems(items: readonly unknown[], first: number, options: ParseOptions, format: WriteFormat): ParsedItems {
   const documents: DocumentInput[] = [];
   const errors: DocumentError[] = [];
   for (const [at, item] of items.entries()) {
     if (errors.length === maxErrors && options.partial !== true) break;
     const index = first + at;
-    const result = item === tooLarge ? tooLarge : parseDocument(item, options);
-    const given = isMap(item) && typeof item["id"] === "string" ? item["id"].slice(0, 512) : null;
-    if ("message" in result) errors.push({ index, id: given, ...result });
-    else documents.push({ index, id: given ?? randomUUID(), hasId: given !== null, ...result });
+    const result = item === tooLarge ? { id: null, ...tooLarge } : format.parseItem(item, options);
+    if ("message" in result) errors.push({ index, ...result });
+    else documents.push({ index, ...result, id: result.id ?? randomUUID(), hasId: result.id !== null });
   }
   return { count: items.length, documents, errors };
 }
 
 /** @param item already checked against its schema, unless it is part of a batch */
-function parseDocument(item: unknown, { kind, compression }: ParseOptions): StoredDocument | fields.FieldFault {
+function parseDocument(
+  item: unknown,
+  { kind, compression, allowsEmpty }: ParseOptions,
+): StoredDocument | fields.FieldFault {
   const { error } = kind === "batch" ? batchDocument.safeParse(item) : {};
   const [fault] = error === undefined ? [] : fields.toFaults(error);
   if (fault !== undefined) return fault;
@@ -147,7 +182,8 @@ function parseDocument(item: unknown, { kind, compression }: ParseOptions): Stor
   const vector = kind !== "vector" && (given.vector ?? null) === null ? null : parseVector(given.vector);
   if (vector !== null && "message" in vector) return { ...vector, field: `vector${vector.field}` };
   const content = given.content ?? null;
-  if (content === null && vector === null) return { field: "content", message: "is required if there is no vector" };
+  if (content === null && vector === null && allowsEmpty !== true)
+    return { field: "content", message: "is required if there is no vector" };
   return { content: compression && content !== null ? compressContent(content) : content, metadata, vector };
 }
 
@@ -156,7 +192,8 @@ export function describeError(
   { index, id, field, message }: DocumentError,
   kind: WriteKind,
 ): DocumentError & { in: string } {
-  const path = kind === "batch" ? [`documents[${index}]`, field].filter((step) => step !== "").join(".") : field;
+  const list = listFields[kind];
+  const path = list === undefined ? field : [`${list}[${index}]`, field].filter((step) => step !== "").join(".");
   return { in: "body", field: path, message, index, id };
 }
 

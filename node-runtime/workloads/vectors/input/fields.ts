@@ -17,8 +17,8 @@ export interface FieldFault {
 export const collectionName = z
   .string()
   .regex(
-    /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
-    "must be 1 to 63 letters, digits, dots, hyphens and underscores, and start with a letter or digit",
+    /^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$/,
+    "must be 1 to 255 letters, digits, dots, hyphens and underscores, and start with a letter or digit",
   );
 
 export const collectionField = collectionName.describe("Default: the collection named `default`").optional();
@@ -30,6 +30,8 @@ export const consistencyField = z
 
 /** A lone surrogate has no UTF-8 encoding, so it could not be stored unchanged. */
 export const text = z.string().refine((value) => value.isWellFormed(), "must not contain a lone surrogate");
+
+export const vectorName = text.max(200);
 
 export const documentId = text
   .min(1, "must not be empty")

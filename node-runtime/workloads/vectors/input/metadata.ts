@@ -5,6 +5,9 @@ import { checkScalar } from "@quorumkit/schema/internal/workloads/vectors/filter
 import type { Scalar } from "../types.ts";
 import { describeValue, type FieldFault } from "./fields.ts";
 
+/** Names the field of a Qdrant payload that has the content, unless that is `content`. */
+export const contentFieldKey = "_content_field";
+
 const maxBytes = 64 * 1024;
 const maxDepth = 32;
 

@@ -61,6 +61,7 @@ export function parseSearch(
   if (!hasVector && given.query === undefined) throw invalidBody("query", "is required if there is no vector");
   const vector = hasVector ? parseVector(given.vector) : null;
   if (vector !== null && !(vector instanceof Float32Array)) throw invalidBody(`vector${vector.field}`, vector.message);
+  const view: DocumentView = { includeVector: given.include_vector, metadataField };
   return {
     collection: given.collection,
     text: given.query ?? null,
@@ -73,6 +74,6 @@ export function parseSearch(
     offset: given.offset,
     ef: given.ef,
     consistency: given.consistency ?? consistency,
-    view: { includeVector: given.include_vector, metadataField },
+    view,
   };
 }

@@ -1,20 +1,23 @@
 /** Parses the bodies of requests that update or delete existing documents. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import * as z from "zod";
+import type { CurrentDocument } from "../document-store.ts";
 import { invalidBody } from "../problems.ts";
 import type { Filter } from "../types.ts";
 import * as fields from "./fields.ts";
 import { parseFilter } from "./filter.ts";
-import { parseMetadata } from "./metadata.ts";
+import { contentFieldKey, parseMetadata } from "./metadata.ts";
 
-export type Selection = { readonly ids: readonly string[] } | { readonly filter: Filter };
+/** A null filter selects all documents. */
+export type Selection = { readonly ids: readonly string[] } | { readonly filter: Filter | null };
 
-/** It applies to the top-level fields. */
-export interface MetadataUpdate {
-  /** Whether all existing fields are removed. */
-  readonly replaces: boolean;
-  readonly set: Readonly<Record<string, unknown>>;
-  readonly unset: ReadonlySet<string>;
+export type EditableParts = Pick<CurrentDocument, "content" | "fields">;
+
+export interface Update {
+  /** The field of the request that an error names. */
+  readonly field: string;
+  /** It is called several times for a document, and must not modify it. */
+  readonly apply: (document: EditableParts) => EditableParts;
 }
 
 export const deleteBody = z.strictObject({
@@ -56,7 +59,7 @@ export function parseSelection({ ids, filter }: z.output<typeof deleteEnvelope>,
 }
 
 /** @throws ApiProblem */
-export function parseUpdate({ set, unset, metadata }: z.output<typeof updateEnvelope>): MetadataUpdate {
+export function parseUpdate({ set, unset, metadata }: z.output<typeof updateEnvelope>): Update {
   const replaces = metadata !== undefined;
   if (replaces === (set !== undefined || unset !== undefined)) {
     throw invalidBody("", "must have either metadata, or at least one of set and unset");
@@ -68,5 +71,15 @@ export function parseUpdate({ set, unset, metadata }: z.output<typeof updateEnve
   const names = parseStrings("unset", unset ?? [], fields.text);
   const conflict = names.findIndex((name) => Object.hasOwn(values, name));
   if (conflict !== -1) throw invalidBody(`unset[${conflict}]`, "is also in set");
-  return { replaces, set: values, unset: new Set(names) };
+  const removed = new Set(names);
+  return {
+    field: "set",
+    apply: ({ content, fields: current }) => {
+      // The content stays, so Qdrant's clients must still find it.
+      const kept = Object.entries(current).filter(([name]) =>
+        replaces ? name === contentFieldKey : !removed.has(name),
+      );
+      return { content, fields: { ...Object.fromEntries(kept), ...values } };
+    },
+  };
 }

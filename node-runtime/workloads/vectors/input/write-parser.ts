@@ -10,13 +10,12 @@ import { smallBodyBytes } from "./fields.ts";
 import {
   type ParsedWrite,
   type ParseOptions,
-  parseBatchPart,
-  parseWrite,
+  listFields,
   type DocumentError,
   type DocumentInput,
   type ParsedItems,
 } from "./documents.ts";
-import type { ParseApi } from "./parse-worker.ts";
+import { parseApi } from "./formats.ts";
 
 /** Parsing this much takes about a millisecond. */
 const maxInlineBytes = 128 * 1024;
@@ -27,13 +26,13 @@ const idleMilliseconds = 5_000;
 export class WriteParser {
   /** One body at a time, which bounds the thread's memory. */
   readonly #mutex = new Mutex();
-  readonly #worker = new OnDemandWorker<ParseApi>(
+  readonly #worker = new OnDemandWorker<typeof parseApi>(
     () => new WorkerClient(new Worker(workerFile), { errorClasses: { ApiProblem } }),
     idleMilliseconds,
   );
 
   async parse(body: Buffer, options: ParseOptions): Promise<ParsedWrite> {
-    if (body.length <= maxInlineBytes) return parseWrite(body, options);
+    if (body.length <= maxInlineBytes) return parseApi.parse(body, options);
     return this.#mutex.runExclusive(() => this.#worker.call("parse", body, options));
   }
 
@@ -45,7 +44,7 @@ export class WriteParser {
     chunks: AsyncIterable<Buffer>,
     options: ParseOptions,
   ): Promise<{ items: ParsedItems; envelope: Buffer }> {
-    const splitter = new BatchSplitter(options.maxBatchSize);
+    const splitter = new BatchSplitter(options.maxBatchSize, listFields[options.kind]);
     const documents: DocumentInput[] = [];
     const errors: DocumentError[] = [];
     let texts: (Buffer | null)[] = [];
@@ -69,10 +68,10 @@ export class WriteParser {
     return { items: { count: splitter.count, documents, errors }, envelope: splitter.end() };
   }
 
-  /** See {@link parseBatchPart}. */
+  /** @param texts null for a document that is too large */
   async parsePart(texts: readonly (Buffer | null)[], first: number, options: ParseOptions): Promise<ParsedItems> {
     const bytes = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0);
-    if (bytes <= maxInlineBytes) return parseBatchPart(texts, first, options);
+    if (bytes <= maxInlineBytes) return parseApi.parseBatchPart(texts, first, options);
     return this.#mutex.runExclusive(() => this.#worker.call("parseBatchPart", texts, first, options));
   }
 

@@ -14,6 +14,7 @@ import type { Searcher } from "../searcher.ts";
 import type { Exporter } from "../transfer/exporter.ts";
 import type { Importer } from "../transfer/importer.ts";
 import type { Writer } from "../writer.ts";
+import type { WriteAdmission } from "./write-admission.ts";
 
 /** The routes get no store and no engine, because only the services enforce the limits of API keys. */
 export interface VectorRouteDeps extends Pick<VectorContext, "settings"> {
@@ -26,6 +27,7 @@ export interface VectorRouteDeps extends Pick<VectorContext, "settings"> {
   readonly exporter: Exporter;
   readonly importer: Importer;
   readonly parser: WriteParser;
+  readonly admission: WriteAdmission;
 }
 
 export const tags = ["vectors"];

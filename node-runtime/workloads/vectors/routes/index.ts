@@ -5,6 +5,7 @@ import { admitConfinedKeys } from "../../../http/access/principal-limits.ts";
 import { problemResponses } from "../../../http/problem.ts";
 import { acceptJsonFromCurl, acceptRawJson } from "../../../http/json-body.ts";
 import { acceptStreams } from "../../../http/streamed-body.ts";
+import { qdrantRoutes } from "../qdrant/routes.ts";
 import { aliasRoutes } from "./aliases.ts";
 import { collectionRoutes } from "./collections.ts";
 import { tags, type VectorRouteDeps } from "./common.ts";
@@ -18,6 +19,7 @@ export function vectorRoutes(app: FastifyInstance, deps: VectorRouteDeps): void 
     [acceptJsonFromCurl, collectionRoutes, aliasRoutes, readRoutes],
     [acceptRawJson, writeRoutes, queryRoutes, searchRoutes],
     [acceptStreams, transferRoutes],
+    [acceptRawJson, qdrantRoutes],
   ] as const) {
     void app.register((scope, _options, done) => {
       acceptBodies(scope);

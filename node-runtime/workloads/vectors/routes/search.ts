@@ -40,7 +40,8 @@ export function searchRoutes(parent: FastifyInstance, { searcher }: common.Vecto
         const body = common.getRawBody(request);
         const search = parseSearch(body, metadataField, request.query.consistency);
         const name = common.chooseCollection(search.collection, request.query.collection);
-        return sendJsonParts(reply, await searcher.search(request.holderLimits, name, search, body));
+        const { mode, results } = await searcher.search(request.holderLimits, name, search, body);
+        return sendJsonParts(reply, [`{"collection":"${name}","mode":"${mode}","results":`, ...results, "}"]);
       },
     );
   }

@@ -8,10 +8,12 @@ import { getRawBody, type VectorRouteDeps } from "./common.ts";
 
 export class WriteBodies {
   readonly #deps: Pick<VectorRouteDeps, "settings" | "parser">;
+  readonly #batchKind: WriteKind;
   readonly #streamed = new WeakMap<FastifyRequest, ParsedItems>();
 
-  constructor(deps: Pick<VectorRouteDeps, "settings" | "parser">) {
+  constructor(deps: Pick<VectorRouteDeps, "settings" | "parser">, batchKind: WriteKind) {
     this.#deps = deps;
+    this.#batchKind = batchKind;
   }
 
   /** A `preParsing` hook that takes the documents out of a large batch. Fastify then receives only the rest. */
@@ -31,7 +33,10 @@ export class WriteBodies {
       }
     }
     try {
-      const { items, envelope } = await this.#deps.parser.parseBatch(read(), this.#getOptions("batch", request));
+      const { items, envelope } = await this.#deps.parser.parseBatch(
+        read(),
+        this.#getOptions(this.#batchKind, request),
+      );
       this.#streamed.set(request, items);
       return Object.assign(Readable.from([envelope]), { receivedEncodedLength: received });
     } catch (error) {
@@ -52,7 +57,8 @@ export class WriteBodies {
   #getOptions(kind: WriteKind, { query }: FastifyRequest): ParseOptions {
     const { writes, compression } = this.#deps.settings();
     // In the hook, the query has not been validated yet.
-    const partial = String((query as { partial?: string | boolean }).partial).toLowerCase() === "true";
+    const partial =
+      kind === "batch" && String((query as { partial?: string | boolean }).partial).toLowerCase() === "true";
     return { kind, maxBatchSize: writes.maxBatchSize, compression, partial };
   }
 }

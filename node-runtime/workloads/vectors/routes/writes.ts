@@ -21,7 +21,6 @@ import { documentNotFound } from "../problems.ts";
 import type { WriteResult } from "../batch.ts";
 import { WriteBodies } from "./write-bodies.ts";
 import * as common from "./common.ts";
-import { WriteAdmission } from "./write-admission.ts";
 
 const { tags, collectionQuery, skipBodyValidation: validatorCompiler } = common;
 
@@ -39,11 +38,10 @@ const writeProblems = problemResponses(400, 404, 409, 413, 429, 502, 503, 507);
 
 export function writeRoutes(
   parent: FastifyInstance,
-  { settings, parser, writer, editor }: common.VectorRouteDeps,
+  { settings, parser, writer, editor, admission }: common.VectorRouteDeps,
 ): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const admission = new WriteAdmission(settings);
-  const bodies = new WriteBodies({ settings, parser });
+  const bodies = new WriteBodies({ settings, parser }, "batch");
   const bodyLimit = settings().writes.maxBody;
   const config = { bodyLimitOption: "vectors.writes.max_body" };
   const documentLimit =

@@ -5,7 +5,7 @@
 import * as z from "zod";
 import { ApiProblem } from "../../../http/problem.ts";
 import { maxDocumentBytes } from "../input/batch-splitter.ts";
-import { parseJsonBody, toFaults } from "../input/fields.ts";
+import { parseJsonBody, toFaults, vectorName } from "../input/fields.ts";
 import { maxDimension } from "../input/vector.ts";
 import type { Collection } from "../types.ts";
 
@@ -24,6 +24,7 @@ const header = z.strictObject({
     dimension: z.int().min(1).max(maxDimension),
     distance: z.enum(["cosine", "dot", "l2"]),
     embedding_model: z.string().min(1).max(256).nullable(),
+    vector_name: vectorName.optional(),
   }),
 });
 
@@ -32,17 +33,18 @@ const trailer = z.strictObject({ end: z.strictObject({ documents: z.int().min(0)
 /** The header and the trailer are parsed on the main thread. */
 const maxEnvelopeBytes = 4_096;
 
-export function formatHeader({ name, dimension, distance, embeddingModel }: Collection): string {
-  return `${JSON.stringify({ format: 1, collection: { name, dimension, distance, embedding_model: embeddingModel } })}\n`;
+export function formatHeader({ name, dimension, distance, embeddingModel, vectorName: vector }: Collection): string {
+  const collection = { name, dimension, distance, embedding_model: embeddingModel, vector_name: vector };
+  return `${JSON.stringify({ format: 1, collection })}\n`;
 }
 
 export function formatTrailer(documents: number): string {
   return `${JSON.stringify({ end: { documents } })}\n`;
 }
 
-export function parseHeader(line: Line): Pick<Collection, "dimension" | "distance" | "embeddingModel"> {
-  const { dimension, distance, embedding_model: embeddingModel } = parseLine(header, line, "header").collection;
-  return { dimension, distance, embeddingModel };
+export function parseHeader(line: Line): Pick<Collection, "dimension" | "distance" | "embeddingModel" | "vectorName"> {
+  const { dimension, distance, ...names } = parseLine(header, line, "header").collection;
+  return { dimension, distance, embeddingModel: names.embedding_model, vectorName: names.vector_name };
 }
 
 /** Returns the number of documents, or undefined if the line is not a trailer. */

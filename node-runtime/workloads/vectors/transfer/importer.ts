@@ -87,7 +87,12 @@ export class Importer {
   async #write(collection: StoredCollection, lines: readonly Line[], options: ImportOptions): Promise<void> {
     const { parser, writer, settings } = this.#deps;
     try {
-      const parseOptions = { kind: "batch", maxBatchSize: lines.length, compression: settings().compression } as const;
+      const parseOptions = {
+        kind: "batch",
+        maxBatchSize: lines.length,
+        compression: settings().compression,
+        allowsEmpty: true,
+      } as const;
       const items = await parser.parsePart(
         lines.map(({ bytes }) => bytes),
         0,

@@ -1,0 +1,87 @@
+/** Parses the body of an upsert. It needs no collection, so it can run in a worker thread. */
+import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
+import * as z from "zod";
+import { checkShape } from "../../../http/json-body.ts";
+import type { WriteFormat } from "../input/documents.ts";
+import { type FieldFault, parseFields, toFaults } from "../input/fields.ts";
+import { parseMetadata } from "../input/metadata.ts";
+import { compressContent } from "../layout.ts";
+import { invalidBody } from "../problems.ts";
+import { describeInvalidId, toDocumentId } from "./ids.ts";
+import * as input from "./input.ts";
+import { fromPayload } from "./payload.ts";
+
+const upsertBody = z.strictObject({
+  points: input.list.optional(),
+  batch: z
+    .strictObject({ ids: input.list, vectors: z.union([input.list, input.object]), payloads: input.list.nullish() })
+    .optional(),
+  shard_key: input.shardKey,
+  update_filter: input.unsupported("conditional upserts"),
+  update_mode: z.literal("upsert", input.describeUnsupported("conditional upserts")).nullish(),
+});
+
+const point = z.strictObject({
+  id: z.unknown(),
+  vector: z.union([input.list, input.object], "must be an array of numbers, or an object with one such array"),
+  payload: input.object.nullish(),
+});
+
+export const pointFormat: WriteFormat = {
+  parseJson: input.parseJson,
+  parseEnvelope: (body) => {
+    checkShape(body, { allocations: 1_000_000 });
+    const { points, batch } = parseFields(upsertBody, input.parseJson(body));
+    if (batch !== undefined && points === undefined) return { documents: toRows(batch) };
+    if (points !== undefined && batch === undefined) return { documents: points };
+    throw invalidBody("", "must have either points or batch");
+  },
+  parseItem: (item, { compression }) => {
+    const { data, error } = point.safeParse(item);
+    if (error !== undefined) return { id: null, ...(toFaults(error)[0] as FieldFault) };
+    const id = toDocumentId(data.id);
+    if (id === undefined) return { id: null, field: "id", message: describeInvalidId(data.id) };
+    const at = (name: string, { field, message }: FieldFault): FieldFault & { id: string } => ({
+      id,
+      field: name + field,
+      message,
+    });
+    const named = parseNamedVector(data.vector);
+    if ("message" in named) return at("vector", named);
+    const parts = fromPayload(data.payload ?? {});
+    if ("message" in parts) return at("payload", parts);
+    const metadata = parseMetadata(parts.fields);
+    if (typeof metadata !== "string") return at("payload", metadata);
+    const { content } = parts;
+    return { id, content: compression && content !== null ? compressContent(content) : content, metadata, ...named };
+  },
+};
+
+function toRows({ ids, vectors, payloads }: NonNullable<z.output<typeof upsertBody>["batch"]>): unknown[] {
+  const columns = Object.entries(isMap(vectors) ? vectors : { "": vectors });
+  if (columns.length > 1) throw invalidBody("batch.vectors", input.describeUnsupported("multiple vectors per point"));
+  if (
+    [payloads ?? ids, ...columns.map(([, column]) => column)].some(
+      (column) => !Array.isArray(column) || column.length !== ids.length,
+    )
+  ) {
+    throw invalidBody("batch", "must have as many vectors and payloads as IDs");
+  }
+  return ids.map((id, at) => ({
+    id,
+    vector: Object.fromEntries(columns.map(([name, column]) => [name, (column as unknown[])[at]])),
+    payload: payloads?.[at],
+  }));
+}
+
+function parseNamedVector(value: object): { vector: Float32Array | null; vectorName?: string } | FieldFault {
+  const isNamed = isMap(value) && input.nameVectorType(value) === undefined;
+  const [first, ...others] = Object.entries<unknown>(isNamed ? value : { "": value });
+  if (first === undefined) return { vector: null };
+  if (others.length > 0) {
+    const feature = [first, ...others].map(([, each]) => input.nameVectorType(each)).find(Boolean);
+    return { field: "", message: input.describeUnsupported(feature ?? "multiple vectors per point") };
+  }
+  const vector = input.parseDenseVector(first[1]);
+  return vector instanceof Float32Array ? { vector, vectorName: first[0] } : vector;
+}
