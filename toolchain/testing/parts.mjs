@@ -127,6 +127,13 @@ export const parts = {
     debian: ["nginx", "curl", "jq", "iproute2", "iptables"],
     ownNetwork: true,
   },
+  qdrant: {
+    folders: ["node-runtime/workloads/vectors", "schema/workloads/vectors"],
+    needs: ["etcd", "weaviate"],
+    debian: ["nginx", "curl", "jq", "iproute2"],
+    ownNetwork: true,
+    prepare: "test/qdrant/python.ts",
+  },
   artifacts: {
     folders: ["node-runtime/workloads/artifacts"],
     needs: ["etcd", "versitygw", "ollama", "oras", "conformance"],

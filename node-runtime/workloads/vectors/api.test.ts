@@ -14,6 +14,7 @@ import { vectorSettings } from "./settings.ts";
 import { testApiContract } from "./testing/api-contract.ts";
 import { VectorClient } from "./testing/client.ts";
 import { testOperations } from "./testing/operations-contract.ts";
+import { testQdrantApi } from "./testing/qdrant-contract.ts";
 import { testTenants } from "./testing/tenant-contract.ts";
 import type { Collection } from "./types.ts";
 import { describeLaunch } from "./weaviate/environment.ts";
@@ -27,6 +28,7 @@ async function start(t: TestContext, vectors: object, sections = {}) {
 testApiContract(start);
 testOperations(start);
 testTenants(start);
+testQdrantApi(start);
 
 test("text is embedded, and a failing endpoint changes nothing and reveals no key", async (t) => {
   const { certFile, keyFile } = await writeTestCertificate(await temporaryDirectory(t));

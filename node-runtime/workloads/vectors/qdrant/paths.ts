@@ -48,9 +48,10 @@ export function selectPaths(payload: Payload, paths: readonly Path[], mode: "inc
   return visit(payload, paths) as Payload;
 }
 
-/** Returns a copy in which the object at the path has these fields too. */
+/** Returns a copy in which the object at the path has these fields too. As in Qdrant, null removes a field. */
 export function mergeAt(target: unknown, [name, ...rest]: readonly string[], values: Payload): Payload {
   const fields = isMap(target) ? target : {};
-  if (name === undefined) return { ...fields, ...values };
+  if (name === undefined)
+    return Object.fromEntries(Object.entries({ ...fields, ...values }).filter(([each]) => values[each] !== null));
   return { ...fields, [name]: mergeAt(Object.hasOwn(fields, name) ? fields[name] : undefined, rest, values) };
 }

@@ -49,6 +49,12 @@ export class VectorClient {
     return call(this.#url, `/api/v1/${path}`, { method, body, headers: this.#headers });
   }
 
+  /** Calls the Qdrant API, with the key in its own header. */
+  sendQdrant(method: string, path: string, body?: unknown): Promise<TestResponse> {
+    const key = this.#headers["x-api-key"];
+    return call(this.#url, path, { method, body, headers: key === undefined ? {} : { "api-key": key } });
+  }
+
   /** Sends a POST request that must succeed. */
   async post(path: string, body: unknown): Promise<Record<string, unknown>> {
     const response = await this.send("POST", path, body);
