@@ -8,7 +8,7 @@
  *   run only if selected. `fault-tolerance` takes 25 minutes.
  * - `--systems coordinator,grape,maif`: the systems that `growth` measures.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
- * - `--datasets clustered,sentences,uniform,small,million,scale-out`: the data for `vectors`. The last three run only if selected.
+ * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
  * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster` and `growth`.
  */

@@ -6,7 +6,7 @@ import { VectorClient } from "../../node-runtime/workloads/vectors/testing/clien
 import { buildImages, provideDocker } from "../support/docker.ts";
 import { imageKinds, provideImages } from "../support/images.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, dimension, seedsOf, Writers } from "../vectors/grape-cluster.ts";
+import { assertFound, assertQdrantApi, batchOf, dimension, seedsOf, Writers } from "../vectors/grape-cluster.ts";
 import { ComposeStack } from "./compose-stack.ts";
 
 /** Monitoring is off, because the coordinator tests cover it. */
@@ -38,11 +38,13 @@ test("documents written through the load balancer survive the growth to three me
 
   await timed(t, "one member", () => compose.up(layer(options, { members: 1 })));
   await write(0);
+  await assertQdrantApi(client, 5_001);
   const writers = new Writers(t, () => [client], 2, 1_000);
   assert.match(await compose.preview(options), /Weaviate has no TLS between members/);
   await timed(t, "three members", () => compose.up(options));
   await write(100);
   await assertFound(client, [...seedsOf(0, 200), ...(await writers.stop())]);
+  await assertQdrantApi(client, 5_003);
 
   await docker.docker("kill", compose.container("grape-1"));
   await write(200);

@@ -7,7 +7,7 @@ import { imageTargets } from "../../toolchain/image/names.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, dimension, seedsOf, Writers } from "../vectors/grape-cluster.ts";
+import { assertFound, assertQdrantApi, batchOf, dimension, seedsOf, Writers } from "../vectors/grape-cluster.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 import { findReachable } from "./probe-pods.ts";
 
@@ -46,10 +46,12 @@ after(() => resources.disposeAsync());
 test("one member grows to three, and keeps its documents", async (t) => {
   await timed(t, "one member", () => up({ members: 1 }));
   await write(0);
+  await assertQdrantApi(client, 5_001);
   const writers = new Writers(t, () => [client], 2, 1_000, 10_000);
   await timed(t, "three members", () => up());
   await write(100);
   await assertFound(client, [...seedsOf(0, 200), ...(await writers.stop())]);
+  await assertQdrantApi(client, 5_003);
   await stack.stack.preview({ color: "never", expectNoChanges: true });
 });
 

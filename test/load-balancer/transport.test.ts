@@ -166,6 +166,7 @@ test("caches searches per query and credential", async (t) => {
   assert.equal(await search("one", { "x-api-key": "b" }), "MISS");
   assert.equal(await search("one", { authorization: "Bearer a" }), "MISS");
   assert.equal(await search("one"), "MISS");
+  assert.equal(await search("one", { "api-key": "a" }), "MISS");
   assert.equal(await search("one", key, "/api/v1/vectors/search"), "MISS");
   const large = "x".repeat(100_000);
   assert.equal(await search(`${large}1`, key), "BYPASS");

@@ -107,6 +107,30 @@ async function prepareVectors(send: Send, random: Random): Promise<Case[]> {
     })),
     batch("2,000 vectors, 93 MiB", 2_000, () => ({ vector: createVector(2_400) })),
     batch("2,000 texts, 95 MiB", 2_000, () => ({ content: createText(50_000) })),
+    ...listQdrantCases(createVector),
+  ];
+}
+
+/** No OpenAPI document of ours has these routes. */
+function listQdrantCases(createVector: (length: number) => number[]): Case[] {
+  const post = (name: string, path: string, what: string, body: () => unknown): Case =>
+    fixed(`POST /collections/${name}/points/${path}`, what, body);
+  const upsert = (what: string, body: () => unknown): Case => fixed("PUT /collections/written/points", what, body);
+  const mmr = () => ({ query: { nearest: createVector(3_072), mmr: {} }, limit: 1_000, with_vector: true });
+  const empty = { must: times(100, (at) => ({ is_empty: { key: `field${at}` } })) };
+  const numbers = (bytes: number) => `[${2n ** 60n},${fill("numbers", bytes).slice(1)}`;
+  return [
+    post("long", "scroll", "60 MiB", () => ({ limit: 999_999_999 })),
+    post("long", "query", "60 MiB", () => ({ limit: 1_000, with_payload: true })),
+    post("wide", "query", "MMR of 1,000 vectors with 3,072 dimensions", mmr),
+    post("groups", "query/batch", "100 searches with 1,000 results", () => ({
+      searches: times(100, () => ({ query: createVector(4), limit: 1_000, with_payload: true })),
+    })),
+    post("groups", "count", "100 conditions without an index", () => ({ filter: empty })),
+    post("groups", "count", "1 MiB of conditions", () => `{"filter":{"must":${fill("empty objects", mebibyte)}}}`),
+    post("groups", "delete", "1 MiB of IDs, one with 64 bits", () => `{"points":${numbers(mebibyte)}}`),
+    upsert("8 MiB of IDs", () => `{"batch":{"ids":${numbers(4 * mebibyte)},"vectors":${numbers(4 * mebibyte)}}}`),
+    upsert("2,000 points, 93 MiB", () => ({ points: times(2_000, (id) => ({ id, vector: createVector(2_400) })) })),
   ];
 }
 

@@ -108,14 +108,14 @@ test("on three members with Weaviate, through the load balancer with TLS", async
   const { running } = await GrapeCluster.start(t, 3, { security });
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);
   const { certFile, keyFile } = await writeTestCertificate(folderFor(t));
-  const tls = { enabled: true, cert_file: certFile, key_file: keyFile, redirect_http: false };
-  const { value: spec, problems } = readClusterSpec({
+  const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
+  const { value: spec, errors } = readClusterSpec({
     name: "test",
     system: "grape",
     members: 3,
-    load_balancer: { http_port: http, https_port: https, tls },
+    load_balancer: { http_port: http, https_port: https, tls, redirect_http: false },
   });
-  assert.ok(spec, JSON.stringify(problems));
+  assert.ok(spec, JSON.stringify(errors));
   const balancer = await startBalancer(t, spec, running.cluster.members, { status, metrics, requests });
   await testClients(t, `https://localhost:${https}`, certFile);
   await t.test("a large collection", () => testLargeCollection(new VectorClient(balancer.url, key)));

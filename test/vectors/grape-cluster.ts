@@ -216,6 +216,17 @@ export async function assertFound(client: VectorClient, seeds: readonly number[]
   }
 }
 
+/** Writes a point through the Qdrant API, and finds it through both APIs. */
+export async function assertQdrantApi(client: VectorClient, seed: number): Promise<void> {
+  const { vector } = documentOf(seed);
+  const path = "/collections/default/points";
+  const payload = { page_content: `point${seed}` };
+  assert.equal((await client.sendQdrant("PUT", path, { points: [{ id: seed, vector, payload }] })).status, 200);
+  const { body } = await client.sendQdrant("POST", `${path}/query`, { query: vector, limit: 1, with_payload: true });
+  assert.partialDeepStrictEqual(body, { result: { points: [{ id: seed, payload }] } });
+  assert.deepEqual(await client.searchIds({ query: payload.page_content }), [`${seed}`]);
+}
+
 /** Follows the cursor to the end. */
 export async function listAll(client: VectorClient, filter: object = {}): Promise<{ id: string; vector: number[] }[]> {
   const documents: { id: string; vector: number[] }[] = [];

@@ -1,7 +1,7 @@
 /** Renders documents as JSON text. The metadata is already text, so it is not parsed again. */
 import type { JsonParts } from "../../http/send-json.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import { encodeVector, readContent, type StoredDocument } from "./layout.ts";
+import { encodeVector, readContent, type StoredDocument, toBytes } from "./layout.ts";
 import type { DocumentView } from "./types.ts";
 
 export const maxResponseLength = 64 * 1024 * 1024;
@@ -43,6 +43,13 @@ export class DocumentList {
   finish(): JsonParts {
     return [...this.#parts, `${this.#current}]`];
   }
+}
+
+/** Returns the documents in one part of a {@link DocumentList}. */
+export function parseListPart(part: JsonParts[number]): unknown[] {
+  // Only the last part is a string, and has the closing bracket.
+  const text = typeof part === "string" ? part : `${toBytes(part).toString()}]`;
+  return JSON.parse(text.startsWith("[") ? text : `[${text.replace(/^,/, "")}`) as unknown[];
 }
 
 export function renderVector(vector: Float32Array | null): string {

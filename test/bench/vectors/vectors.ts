@@ -2,6 +2,7 @@
 import { exactSearch, Index, MetricKind, ScalarKind } from "usearch";
 import { batchSize, type Dataset, embedSentences, generateVectors, getVectors, queryCount } from "./datasets.ts";
 import type { SearchReport } from "./load.ts";
+import { measureQdrantApi } from "./qdrant.ts";
 import { measureScaleOut } from "./scale-out.ts";
 import { graph, measureChroma, measureCluster, measureNode, type Reports, type Trial } from "./targets.ts";
 
@@ -21,7 +22,11 @@ const runs: Record<string, { load: () => Dataset | Promise<Dataset>; targets: ty
   million: { load: () => generateVectors(1_000_000, 2_000), targets: [node] },
 };
 
-const scaleOut = "scale-out";
+/** These have their own data. */
+const separateRuns: Record<string, (program: string, seconds: number) => Promise<DatasetReport>> = {
+  "scale-out": measureScaleOut,
+  qdrant: measureQdrantApi,
+};
 
 interface DatasetReport {
   dataset: string;
@@ -70,11 +75,11 @@ function measureUsearch({ dataset, queries, recallOf }: Omit<Trial, "ef">): { ef
 
 export async function measureVectors(names: string[], seconds: number, program: string): Promise<DatasetReport[]> {
   const selected = names
-    .filter((name) => name !== scaleOut)
+    .filter((name) => !(name in separateRuns))
     .map((name) => {
       const run = runs[name];
       if (run === undefined)
-        throw new Error(`--datasets: ${name} is none of ${[...Object.keys(runs), scaleOut].join(", ")}`);
+        throw new Error(`--datasets: ${name} is none of ${Object.keys({ ...runs, ...separateRuns }).join(", ")}`);
       return { name, ...run };
     });
   const reports: DatasetReport[] = [];
@@ -94,7 +99,9 @@ export async function measureVectors(names: string[], seconds: number, program: 
     for (const measure of targets) Object.assign(servers, await measure({ ...trial, ef }));
     reports.push({ dataset: `${name}, ${count} x ${dimension}`, ef, servers });
   }
-  if (names.includes(scaleOut)) reports.push(await measureScaleOut(program));
+  for (const [name, measure] of Object.entries(separateRuns)) {
+    if (names.includes(name)) reports.push(await measure(program, seconds));
+  }
   return reports;
 }
 
@@ -103,6 +110,7 @@ export function describeVectors(reports: readonly DatasetReport[]): string {
     ...["usearch", "Chroma", "Weaviate"].map((peer) => ["one node", peer]),
     ...["three members", "three members, consistency one"].map((server) => [server, "Weaviate"]),
     ["one of five", "one of three"],
+    ...["one node", "three members"].map((server) => [`${server}, Qdrant API`, server]),
   ];
   const units = { per_cpu_second: "searches per CPU second", ingested_per_second: "ingestion", loaded_mib: "memory" };
   const lines = reports.flatMap(({ dataset, ef, servers }) => [

@@ -93,7 +93,10 @@ export interface WriteFormat {
   /** @throws ApiProblem */
   parseJson(text: Buffer): unknown;
   /** @throws ApiProblem */
-  parseEnvelope(body: Buffer, kind: WriteKind): { collection?: string | undefined; documents: readonly unknown[] };
+  parseEnvelope(
+    body: Buffer,
+    options: ParseOptions,
+  ): { collection?: string | undefined; documents: readonly unknown[] };
   /** The ID is null if the request has none. */
   parseItem(
     item: unknown,
@@ -103,7 +106,7 @@ export interface WriteFormat {
 
 export const nativeFormat: WriteFormat = {
   parseJson: fields.parseJsonBody,
-  parseEnvelope: (body, kind) => {
+  parseEnvelope: (body, { kind }) => {
     if (body.length > fields.smallBodyBytes) checkShape(body, fields.documentShape);
     const parsed = fields.parseJsonBody(body);
     return kind === "document" || kind === "vector"
@@ -118,15 +121,16 @@ export const nativeFormat: WriteFormat = {
 
 /** @throws ApiProblem if the request as a whole is invalid */
 export function parseWrite(body: Buffer, options: ParseOptions, format = nativeFormat): ParsedWrite {
-  const { kind, maxBatchSize } = options;
-  const { collection, documents: items } = format.parseEnvelope(body, kind);
-  if (items.length > maxBatchSize) {
-    throw invalidBody(
-      listFields[kind] ?? "",
-      `has ${items.length} items, more than vectors.writes.max_batch_size (${maxBatchSize})`,
-    );
-  }
+  const { kind } = options;
+  const { collection, documents: items } = format.parseEnvelope(body, options);
+  requireBatchSize(listFields[kind] ?? "", items, options);
   return { kind, collection, ...parseItems(items, 0, options, format) };
+}
+
+/** @throws ApiProblem */
+export function requireBatchSize(field: string, { length }: readonly unknown[], { maxBatchSize }: ParseOptions): void {
+  if (length > maxBatchSize)
+    throw invalidBody(field, `has ${length} items, more than vectors.writes.max_batch_size (${maxBatchSize})`);
 }
 
 /**

@@ -2,7 +2,7 @@
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import * as z from "zod";
 import { checkShape } from "../../../http/json-body.ts";
-import type { WriteFormat } from "../input/documents.ts";
+import { requireBatchSize, type WriteFormat } from "../input/documents.ts";
 import { type FieldFault, parseFields, toFaults } from "../input/fields.ts";
 import { parseMetadata } from "../input/metadata.ts";
 import { compressContent } from "../layout.ts";
@@ -29,9 +29,10 @@ const point = z.strictObject({
 
 export const pointFormat: WriteFormat = {
   parseJson: input.parseJson,
-  parseEnvelope: (body) => {
-    checkShape(body, { allocations: 1_000_000 });
+  parseEnvelope: (body, options) => {
+    checkShape(body, { allocations: 250_000 });
     const { points, batch } = parseFields(upsertBody, input.parseJson(body));
+    requireBatchSize("batch.ids", batch?.ids ?? [], options);
     if (batch !== undefined && points === undefined) return { documents: toRows(batch) };
     if (points !== undefined && batch === undefined) return { documents: points };
     throw invalidBody("", "must have either points or batch");

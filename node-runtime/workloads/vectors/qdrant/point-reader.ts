@@ -76,7 +76,7 @@ export class PointReader {
         toDocumentView(includeVector),
         level,
       );
-      const found = new Map(readPoints(documents).map((point) => [point.id, point]));
+      const found = new Map((await readPoints(documents)).map((point) => [point.id, point]));
       yield* chunk.flatMap((id) => found.get(id) ?? []);
     }
   }

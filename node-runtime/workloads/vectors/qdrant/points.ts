@@ -1,9 +1,10 @@
 /** Renders documents as points. */
+import { setImmediate } from "node:timers/promises";
 import * as z from "zod";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { prepareVector } from "../distance.ts";
-import { decodeVector, toBytes } from "../layout.ts";
-import { renderVector } from "../render.ts";
+import { decodeVector } from "../layout.ts";
+import { parseListPart, renderVector } from "../render.ts";
 import type { Collection, DocumentView } from "../types.ts";
 import { renderId } from "./ids.ts";
 import { list, requireVectorName } from "./input.ts";
@@ -56,21 +57,19 @@ export function toDocumentView(includeVector: boolean): DocumentView {
   return { includeVector, encodesVector: true, metadataField: "metadata" };
 }
 
+type RenderedDocument = Omit<FoundPoint, "fields" | "vector"> & { metadata: Payload; vector?: string | null };
+
 /** @param documents what a service has rendered with {@link toDocumentView} */
-export function readPoints(documents: JsonParts): FoundPoint[] {
-  const text = documents.map((part) => (typeof part === "string" ? part : toBytes(part).toString())).join("");
-  const parsed = JSON.parse(text) as (Omit<FoundPoint, "fields" | "vector"> & {
-    metadata: Payload;
-    vector?: string | null;
-  })[];
-  return parsed.map(({ id, content, metadata, vector, score, distance }) => ({
-    id,
-    content,
-    fields: metadata,
-    vector: decodeVector(vector ?? null),
-    score,
-    distance,
-  }));
+export async function readPoints(documents: JsonParts): Promise<FoundPoint[]> {
+  const points: FoundPoint[] = [];
+  for (const [at, part] of documents.entries()) {
+    // Parsing a large result at once would block other requests.
+    if (at > 0) await setImmediate();
+    for (const { id, content, metadata, vector, score, distance } of parseListPart(part) as RenderedDocument[]) {
+      points.push({ id, content, fields: metadata, vector: decodeVector(vector ?? null), score, distance });
+    }
+  }
+  return points;
 }
 
 /**

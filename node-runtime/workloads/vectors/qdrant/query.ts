@@ -103,7 +103,7 @@ async function search(
   );
   if (collection === undefined) throw collectionNotFound(name);
   requireVectorName("using", query.using, collection);
-  const found = readPoints(results);
+  const found = await readPoints(results);
   // Qdrant's score for Euclid is the distance, so lower is better.
   const isDistance = collection.distance === "l2";
   const points = isDistance ? found.map((point) => ({ ...point, score: point.distance })) : found;
