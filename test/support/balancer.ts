@@ -1,5 +1,5 @@
 /** Runs the real load balancer as a local process in front of a local cluster. */
-import { writeFile } from "node:fs/promises";
+import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
@@ -39,6 +39,8 @@ export async function startBalancer(
   await ensureDebianPackages(["nginx"]);
   const folder = temporaryFolder();
   const directory = folder.path;
+  // If nginx starts as root, its workers are another user, and they buffer large bodies here.
+  await chmod(directory, 0o755);
   const address = "127.0.0.1";
   const placement: Partial<BalancerLayout> = {
     listenAddress: address,
