@@ -8,14 +8,19 @@ import { invalidBody } from "../problems.ts";
 
 const longInteger = /[\s:,[]\d{16}/;
 
+/** For bodies that the main thread parses. A request with 10,000 IDs or 100 filters is well below this. */
+const requestShape = { allocations: 50_000, values: 150_000 };
+
 /**
  * Returns integers beyond 2^53 as bigints, because an ID has 64 bits.
  * @throws ApiProblem
  */
-export function parseJson(body: Buffer): unknown {
+export function parseJson(body: Buffer, { allocations, values } = requestShape): unknown {
+  checkShape(body, { allocations });
   const value = parseJsonBody(body);
   if (!longInteger.test(body.toString("latin1"))) return value;
-  checkShape(body, { depth: 100 });
+  // A reviver is slow and recursive.
+  checkShape(body, { depth: 100, values });
   return JSON.parse(decodeJsonText(body), (_name, item: unknown, { source = "" }: { source?: string } = {}) =>
     !Number.isSafeInteger(item) && /^\d{16,20}$/.test(source) ? BigInt(source) : item,
   );

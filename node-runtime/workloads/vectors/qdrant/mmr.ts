@@ -18,21 +18,21 @@ export async function diversify<Item extends { readonly vector: Float32Array | n
   { diversity, count, metric, pacer }: MmrOptions,
 ): Promise<Item[]> {
   const target = prepareVector(query, metric);
+  // The cosine of unit vectors is their dot product.
+  const measure = (left: Float32Array, right: Float32Array): number =>
+    measureDistance(left, right, metric === "cosine" ? "dot" : metric);
   const pending = candidates.flatMap((item) => {
-    const { vector } = item;
-    return vector === null
-      ? []
-      : { item, vector, toQuery: measureDistance(target, vector, metric), toSelected: Infinity };
+    const vector = item.vector && prepareVector(item.vector, metric);
+    return vector === null ? [] : { item, vector, toQuery: measure(target, vector), toSelected: Infinity };
   });
   const selected: Item[] = [];
   for (let best = 0; selected.length < count;) {
     const [chosen] = pending.splice(best, 1);
     if (chosen === undefined) break;
     selected.push(chosen.item);
-    const latest = prepareVector(chosen.vector, metric);
     let bestScore = -Infinity;
     for (const [at, each] of pending.entries()) {
-      each.toSelected = Math.min(each.toSelected, measureDistance(latest, each.vector, metric));
+      each.toSelected = Math.min(each.toSelected, measure(chosen.vector, each.vector));
       const score = diversity * each.toSelected - (1 - diversity) * each.toQuery;
       if (score > bestScore) [best, bestScore] = [at, score];
     }

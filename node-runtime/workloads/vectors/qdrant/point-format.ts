@@ -1,7 +1,6 @@
 /** Parses the body of an upsert. It needs no collection, so it can run in a worker thread. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import * as z from "zod";
-import { checkShape } from "../../../http/json-body.ts";
 import { requireBatchSize, type WriteFormat } from "../input/documents.ts";
 import { type FieldFault, parseFields, toFaults } from "../input/fields.ts";
 import { parseMetadata } from "../input/metadata.ts";
@@ -30,8 +29,10 @@ const point = z.strictObject({
 export const pointFormat: WriteFormat = {
   parseJson: input.parseJson,
   parseEnvelope: (body, options) => {
-    checkShape(body, { allocations: 250_000 });
-    const { points, batch } = parseFields(upsertBody, input.parseJson(body));
+    const { points, batch } = parseFields(
+      upsertBody,
+      input.parseJson(body, { allocations: 250_000, values: 1_000_000 }),
+    );
     requireBatchSize("batch.ids", batch?.ids ?? [], options);
     if (batch !== undefined && points === undefined) return { documents: toRows(batch) };
     if (points !== undefined && batch === undefined) return { documents: points };
