@@ -38,6 +38,12 @@ test("treats encrypted values as set, and validates everything else", async () =
   assert.deepEqual(wrong.locations, ["2:59 members range"]);
 });
 
+test("accepts an API key that pulumi up generates", async () => {
+  const security = "security: { api_keys: [{ name: a, permissions: [reader] }] }";
+  const { locations, plan } = await read(`{ name: orders, system: grape, target: { kind: compose }, ${security} }`);
+  assert.deepEqual([locations, plan?.nodes.length], [[], 1]);
+});
+
 test("does not reject a fully encrypted cluster", async () => {
   assert.deepEqual(await read("{ secure: v1:a }"), {
     locations: [],

@@ -7,6 +7,7 @@ import { type ClusterSpec, layer, nearest, type Problem, readClusterSpec, type V
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import { safeParse } from "zod";
 import type { Override } from "@quorumkit/components/internal/plan/args/overrides.ts";
+import { withKeyHashes } from "@quorumkit/components/internal/plan/args/api-keys.ts";
 import { argsFromWire } from "@quorumkit/components/internal/plan/args/wire.ts";
 import type { Plan } from "@quorumkit/components/internal/plan/plan.ts";
 import type { PlannedService, ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
@@ -129,7 +130,7 @@ export async function readStack({ text, project, shared }: StackSource, director
 async function planWire(wire: unknown, overrides: unknown, directory: string): Promise<PlannedTarget> {
   const { value, errors, warnings } = readClusterSpec(wire);
   if (value === undefined) return { problems: [...errors, ...warnings], plan: undefined };
-  const args = argsFromWire(wire) as Record<string, unknown>;
+  const args = withKeyHashes(argsFromWire(wire) as Record<string, unknown>);
   const { name, system, regions, target } = value;
   if (isGlobal(value)) return { problems: warnings, plan: { name, system, nodes: [], spec: value, services: [] } };
   if (regions.mode === undefined || regions.secret !== undefined) {

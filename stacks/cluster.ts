@@ -73,12 +73,20 @@ function getKubernetesOutputs(cluster: KubernetesCluster): Record<string, unknow
 
 type Cluster = SingleNode | LocalCluster | ComposeCluster | KubernetesCluster;
 
-const accessOutputs = ["address", "tryIt", "access", "adminToken", "caCertificate", "backupPassword"] as const;
+const accessOutputs = [
+  "address",
+  "tryIt",
+  "access",
+  "adminToken",
+  "apiKeys",
+  "caCertificate",
+  "backupPassword",
+] as const;
 const memberOutputs = ["nodeIds", "clusterId", "configChecksums"] as const;
 
 /** Returns the outputs that users need to access any cluster, and the named ones. */
 function getOutputs<Target extends Cluster>(cluster: Target, names: (keyof Target)[]): Record<string, unknown> {
-  return Object.fromEntries([...accessOutputs, ...names].map((name) => [name, cluster[name]]));
+  return Object.fromEntries([...accessOutputs, ...names].map((name): [keyof Target, unknown] => [name, cluster[name]]));
 }
 
 /** A different target or platform is a different component, which would start without the data and delete the old one. */

@@ -97,7 +97,7 @@ import { ${["loadStack", component].sort((a, b) => a.localeCompare(b)).join(", "
 
 const cluster = new ${component}("${name}", loadStack());
 
-export const { ${["address", "tryIt", "access", ...outputs].join(", ")} } = cluster;
+export const { ${["address", "tryIt", "access", "apiKeys", ...outputs].join(", ")} } = cluster;
 
 // These do not apply to every cluster. Pulumi omits a null output, but warns about an undefined one.
 ${optional.map((output) => `export const ${output} = cluster.${output}.apply((value) => value ?? null);`).join("\n")}

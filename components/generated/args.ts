@@ -631,7 +631,7 @@ export interface SecurityArgs {
 
 /** An API key for an application, with its permissions and limits. */
 export interface SecurityApiKeysItemArgs {
-  /** The API key in plain text. Set either key or key_hash. Apply mode: hot. Secret. Since 0.1.0. */
+  /** The API key in plain text. If neither key nor key_hash is set, pulumi up generates a key and returns it in the secret output apiKeys. A node's own config file requires one of them. Apply mode: hot. Secret. Since 0.1.0. */
   key?: Input<string>;
   /** SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash. Apply mode: hot. Secret. Since 0.1.0. */
   keyHash?: Input<string>;

@@ -13,6 +13,8 @@ import type { AccessOutputs } from "./access.ts";
 export abstract class ClusterComponent extends pulumi.ComponentResource {
   /** The generated admin token. Secret. Undefined if the spec sets `security.adminToken` or `security.adminTokenFile`. */
   declare readonly adminToken: pulumi.Output<string | undefined>;
+  /** The generated API keys by name: one for each entry of `security.apiKeys` with neither `key` nor `keyHash`. Secret. */
+  declare readonly apiKeys: pulumi.Output<Record<string, string>>;
   /**
    * The certificate of the generated CA in PEM format, for TLS clients. Undefined if clients use no TLS or you provide the
    * certificate.

@@ -112,6 +112,15 @@ test("rejects invalid credential files without printing their content", async (t
   assert.doesNotMatch(problems.join(), /tiny-secret/);
 });
 
+test("rejects an API key with neither key nor key_hash, which only a stack generates", async (t) => {
+  const entries = "[{ name: A, permissions: [read] }]";
+  for (const option of [`api_keys: ${entries}`, `api_keys_file: ${await writeConfigFile(t, entries)}`]) {
+    const file = await writeConfigFile(t, `${minimalConfig}security: { ${option} }\n`);
+    const problems = await getProblems(loadConfig({ file }));
+    assert.match(problems.join(), /\[0\]\.key: an API key requires key or key_hash: only pulumi up generates keys/);
+  }
+});
+
 test("rejects unsupported settings and warns about ignored ones", async (t) => {
   const refused = await writeConfigFile(
     t,

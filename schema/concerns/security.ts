@@ -80,7 +80,8 @@ const apiKey = section(
   { title: "API key", description: "An API key for an application, with its permissions and limits." },
   {
     key: option(token(16).optional(), {
-      description: "The API key in plain text. Set either key or key_hash.",
+      description:
+        "The API key in plain text. If neither key nor key_hash is set, pulumi up generates a key and returns it in the secret output apiKeys. A node's own config file requires one of them.",
       apply: "hot",
       secret: true,
     }),

@@ -21,7 +21,7 @@ import { regionPlatformRules } from "./region-platform.ts";
 import { regionsRules } from "./regions.ts";
 import { restoreRules } from "./restore.ts";
 import type { Rule } from "./rule.ts";
-import { securityRules } from "./security.ts";
+import { nodeApiKeyRule, securityRules } from "./security.ts";
 import { storageRules } from "./storage.ts";
 import { createDatasetRules, createSingleMemberRules } from "./datasets.ts";
 
@@ -43,6 +43,7 @@ const shared = [
 /** The shared rules plus those about a node's relation to its peers. */
 export const nodeRules: readonly Rule<NodeConfig>[] = [
   ...shared,
+  nodeApiKeyRule,
   ...nodeExposureRules,
   ...membershipRules,
   ...multiRegionRules,

@@ -1,7 +1,7 @@
 /** Validation rules for credentials and roles. */
 import type { SharedConfig } from "../sections.ts";
 import { keyLimitRules } from "./key-limits.ts";
-import { checkUnique, type Rule, violationIf } from "./rule.ts";
+import { checkEach, checkUnique, type Rule, violationIf } from "./rule.ts";
 import { tokenRules } from "./tokens.ts";
 
 type Security = SharedConfig["security"];
@@ -45,6 +45,24 @@ function listSecrets({ adminToken, apiKeys, auth }: Security): { path: string; s
 const formatRoles = (names: readonly string[]) =>
   names.length === 0 ? "the roles in security.rbac.roles, which is empty" : names.join(", ");
 
+/** A cluster spec may omit both, because the components add the hash of a generated key before they plan the nodes. */
+export const nodeApiKeyRule: Rule<SharedConfig> = {
+  id: "node-api-key-or-its-hash",
+  severity: "error",
+  description: "In a node config, an API key must have key or key_hash. Only pulumi up generates keys.",
+  reads: ["security.apiKeys"],
+  check: ({ security: { apiKeys } }) =>
+    checkEach("security.apiKeys", apiKeys, ({ key, keyHash }) =>
+      violationIf(key === undefined && keyHash === undefined, {
+        path: "key",
+        message:
+          "an API key requires key or key_hash: only pulumi up generates keys, for entries of a cluster spec that are not inside an Output",
+        want: "a key_hash from quorumkit hash-password --api-key",
+      }),
+    ),
+  counterexample: { security: { api_keys: [{ name: "API Service", permissions: ["admin"] }] } },
+};
+
 export const securityRules: readonly Rule<SharedConfig>[] = [
   ...tokenRules,
   {
@@ -82,18 +100,21 @@ export const securityRules: readonly Rule<SharedConfig>[] = [
   {
     id: "api-key-or-its-hash",
     severity: "error",
-    description: "An API key must have either key or key_hash, but not both.",
+    description: "The key and key_hash of an API key are mutually exclusive.",
     reads: ["security.apiKeys"],
     check: ({ security: { apiKeys } }) =>
       apiKeys.flatMap(({ key, keyHash }, index) =>
-        violationIf((key === undefined) === (keyHash === undefined), {
+        violationIf(key !== undefined && keyHash !== undefined, {
           path: `security.apiKeys.${index}.key`,
-          message:
-            key === undefined ? "an API key requires key or key_hash" : "key and key_hash are mutually exclusive",
-          want: "exactly one of them",
+          message: "key and key_hash are mutually exclusive",
+          want: "only one of them",
         }),
       ),
-    counterexample: { security: { api_keys: [{ name: "API Service", permissions: ["admin"] }] } },
+    counterexample: {
+      security: {
+        api_keys: [{ key: "T6b1uJ0aVq8Zc3Xe", key_hash: "0a".repeat(32), name: "API Service", permissions: ["admin"] }],
+      },
+    },
   },
   ...keyLimitRules,
   {

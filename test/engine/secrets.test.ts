@@ -1,5 +1,6 @@
-/** Secrets in a stack file, on the real Pulumi engine: they reach the node and are shown nowhere else. */
+/** Secrets in a stack file and generated API keys, on the real Pulumi engine: they reach the node and are shown nowhere else. */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -13,7 +14,7 @@ const secrets = ["of-the-cluster", "of-a-merge", "of-a-patch"].map(
 );
 let project: Project;
 let stack: Stack;
-let write: (logLevel: string, webhookKey?: number) => Promise<void>;
+let write: (logLevel: string, webhookKey?: number, keyNames?: string[]) => Promise<void>;
 
 before(async () => {
   project = await createProject();
@@ -21,14 +22,18 @@ before(async () => {
   const encrypted: { secure: string }[] = [];
   for (const secret of secrets) encrypted.push({ secure: await project.encrypt(name, secret) });
   const [port, metrics_port] = await freePorts(2);
-  write = (log_level, webhookKey = 1) =>
+  write = (log_level, webhookKey = 1, keyNames = []) =>
     project.write(name, {
       cluster: {
         name,
         system: "coordinator",
         api: { port },
         monitoring: { metrics_port, log_level },
-        security: { admin_token: encrypted[0] },
+        security: {
+          admin_token: encrypted[0],
+          auth: { enabled: true },
+          api_keys: keyNames.map((keyName) => ({ name: keyName, permissions: ["admin"] })),
+        },
       },
       overrides: {
         process: {
@@ -64,4 +69,35 @@ test("a preview shows the changed component args, except secrets", async () => {
   assert.match(stdout, /~ quorumkit:single-node:SingleNode: \(update\)[^]*?\+ logLevel *: "debug"/);
   assert.match(stdout, /~ webhook-key: \[secret\] => \[secret\]/);
   assertHidden(stdout + stderr);
+});
+
+test("a generated API key authenticates, stays the same, and is rotated and revoked on its own", async () => {
+  let printed = "";
+  const deploy = async (keyNames: string[], replace: string[] = []): Promise<Record<string, string>> => {
+    await write("info", 1, keyNames);
+    const { stdout, stderr, outputs } = await stack.up({ color: "never", diff: true, replace });
+    printed += stdout + stderr;
+    assert.equal(outputs["apiKeys"]?.secret, true);
+    return outputs["apiKeys"].value as Record<string, string>;
+  };
+  const url = `${(await stack.outputs())["address"]?.value}/api/v1/cluster/status`;
+  const getStatuses = (...keys: string[]) =>
+    Promise.all(keys.map(async (key) => (await fetch(url, { headers: { "x-api-key": key } })).status));
+
+  const { shop = "" } = await deploy(["shop"]);
+  assert.deepEqual(await getStatuses(shop, `${shop}0`), [200, 401]);
+  const config = await readFile(join(project.nodeDirectory(name), "node.yaml"), "utf8");
+  assert.ok(config.includes(hash("sha256", shop)));
+  await stack.preview({ expectNoChanges: true });
+
+  const { "CI job": job = "", ...unchanged } = await deploy(["CI job", "shop"]);
+  assert.deepEqual(unchanged, { shop });
+  assert.deepEqual(await getStatuses(shop, job), [200, 200]);
+
+  const { "CI job": rotated = "", ...removed } = await deploy(["CI job"], ["**::cluster-CI job-api-key"]);
+  assert.deepEqual(removed, {});
+  assert.deepEqual(await getStatuses(shop, job, rotated), [401, 401, 200]);
+
+  const visible = printed + config + (await project.readBackend());
+  for (const key of [shop, job, rotated]) assert.ok(!visible.includes(key), "a key is shown");
 });

@@ -167,7 +167,7 @@ export async function replaceKeys({ project, stack, yes = false }) {
   const names = urns.map((urn) => parseUrn(urn).name).join(", ");
   return `\n${style("green", "The old keys are no longer accepted.", process.stdout)} Replaced: ${names}.
 Get the new admin token: pulumi stack output adminToken --show-secrets --stack ${stack}
-Secrets in the stack file (API keys, passwords, bucket credentials) were not rotated. Change them in that file.`;
+API keys and the secrets in the stack file (passwords, bucket credentials) were not rotated. See docs/key-rotation.md.`;
 }
 
 /**

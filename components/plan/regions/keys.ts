@@ -2,7 +2,13 @@
 import { createECDH, createPrivateKey, hkdfSync } from "node:crypto";
 
 /** The purpose of a token. These names are inputs to the derivation, so renaming one changes the token. */
-export type SharedToken = "join-token" | "admin-token" | "backup-password" | "witness-join-token" | "witness-token";
+export type SharedToken =
+  | "join-token"
+  | "admin-token"
+  | "backup-password"
+  | "witness-join-token"
+  | "witness-token"
+  | `api-key/${string}`;
 
 export interface KeySource {
   secret: string;

@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { defaultsOf, mapAt, layer } from "@quorumkit/schema";
 import { getServiceListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { generateApiKeys } from "../../resources/api-keys.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
 import { logFailureImpact } from "../../resources/losses.ts";
@@ -80,7 +81,8 @@ export class ComposeCluster extends ClusterComponent {
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides) }, opts);
-    const { known, plan } = planArgs(this, subject, cluster, planCompose);
+    const { keyed, apiKeys } = generateApiKeys({ component: this, name, subject }, cluster);
+    const { known, plan } = planArgs(this, subject, keyed, planCompose);
     const structure = planStructure(cluster);
     if (structure === undefined) {
       throw new Error(
@@ -136,6 +138,7 @@ export class ComposeCluster extends ClusterComponent {
       clusterId: members.clusterId,
       // ClusterMembers completes only after every member has reported the planned config.
       configChecksums: readyNodes.apply((list) => list.map(({ node }) => node.checksum)),
+      apiKeys,
       ...accessOutputs(this, plan, this.nodes, ({ spec, services }) => getServiceListeners(spec, services.services)),
     } satisfies Partial<ComposeCluster>);
     logFailureImpact("compose", cluster, this);

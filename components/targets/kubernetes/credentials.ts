@@ -1,10 +1,11 @@
 /** Creates the tokens, passwords and certificates of a KubernetesCluster. */
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
+import { optionAt } from "../../plan/args/wire.ts";
 import { getNamespace, objectName } from "../../plan/kubernetes-names.ts";
 import { deriveCaKey, type SharedToken, deriveSharedToken, type KeySource } from "../../plan/regions/keys.ts";
 import { createToken, issueCertificates } from "../../resources/children.ts";
-import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
+import type { ClusterCertificates, RandomToken, RandomTokenArgs } from "../../resources/host/keys.ts";
 import { KubernetesPreflight } from "../../resources/host/kubernetes.ts";
 import type { CommonChildren } from "../context.ts";
 import { type KubernetesContext, required } from "./context.ts";
@@ -46,6 +47,14 @@ export function createCredentials(context: KubernetesContext): Credentials {
       password: createToken(context, "password", options, { length: 32 }),
     }),
   };
+}
+
+/** Derives a region's generated API keys. It reads the args, because the plan depends on the keys. */
+export function deriveApiKeys(cluster: { readonly name: string }): (keyName: string) => RandomTokenArgs {
+  const secret = pulumi.secret(optionAt(cluster, "regions.secret") as pulumi.Input<string>);
+  return (keyName) => ({
+    given: secret.apply((known) => deriveSharedToken({ secret: known, name: cluster.name }, `api-key/${keyName}`)),
+  });
 }
 
 /** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */

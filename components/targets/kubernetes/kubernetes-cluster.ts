@@ -3,9 +3,11 @@ import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { generatedGrafanaPassword, afterReady } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { generateApiKeys } from "../../resources/api-keys.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
 import { logFailureImpact } from "../../resources/losses.ts";
+import { withKeyHashes } from "../../plan/args/api-keys.ts";
 import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
@@ -22,6 +24,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { getNamespace, serviceFqdn } from "../../plan/kubernetes-names.ts";
 import { getPublicListeners } from "./addons/index.ts";
 import { createChildren, type Children } from "./children.ts";
+import { deriveApiKeys } from "./credentials.ts";
 import { getConnection, publicName, getMembers } from "./preflight.ts";
 import { extractLateOptions } from "./late-options.ts";
 import { outputPaths, planShape, requireSameShape, extractLateValues } from "./late-values.ts";
@@ -109,8 +112,10 @@ export class KubernetesCluster extends ClusterComponent {
       { cluster, recorded: recordedArgs(withoutDefaults(late.recorded), hidden, { discovered }) },
       withProvider(name, connection, opts),
     );
-    const outputs = outputPaths(cluster);
-    const { known, plan } = planArgs(this, subject, cluster, (resolved) => {
+    const tokenArgs = shape.part && deriveApiKeys(cluster);
+    const { keyed, apiKeys } = generateApiKeys({ component: this, name, subject }, cluster, tokenArgs);
+    const outputs = outputPaths(keyed);
+    const { known, plan } = planArgs(this, subject, keyed, (resolved) => {
       // Without Outputs, the shape is the final plan.
       if (outputs.length === 0) return shapeResult;
       const planned = planKubernetes(resolved, discovered, overrides);
@@ -153,6 +158,7 @@ export class KubernetesCluster extends ClusterComponent {
       clusterId: ready.clusterId,
       // The `ready` resource completes only after every member has reported the planned config.
       configChecksums: afterReady(ready, checksums),
+      apiKeys,
       ...accessOutputs(this, plan, this.resources, getPublicListeners),
     } satisfies Partial<KubernetesCluster>);
     logFailureImpact("kubernetes", cluster, this);
@@ -168,7 +174,7 @@ export function prepareArgs(subject: string, args: KubernetesClusterArgs) {
   requirePlain(subject, { ...cluster, discovered }, [...structuralArgs.kubernetes, "discovered"]);
   const hidden = hideSecrets(given);
   const { overrides, values } = extractLateValues(hidden);
-  const shapeResult = planShape({ ...cluster }, discovered, overrides);
+  const shapeResult = planShape(withKeyHashes({ ...cluster }), discovered, overrides);
   const { value: shape } = shapeResult;
   if (shape === undefined) throw problemsError(subject, shapeResult.errors, argsPath);
   return { cluster, discovered, hidden, overrides, values, late, shape, shapeResult };

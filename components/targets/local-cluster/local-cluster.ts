@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { afterReady } from "../../resources/children.ts";
 import { getNodeListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { generateApiKeys } from "../../resources/api-keys.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
 import { logFailureImpact } from "../../resources/losses.ts";
@@ -69,7 +70,8 @@ export class LocalCluster extends ClusterComponent {
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
-    const { known, plan, placement } = planWithPlacement({ component: this, name, subject }, cluster, planLocalCluster);
+    const { keyed, apiKeys } = generateApiKeys({ component: this, name, subject }, cluster);
+    const { known, plan, placement } = planWithPlacement({ component: this, name, subject }, keyed, planLocalCluster);
 
     this.nodes = createChildren({
       component: this,
@@ -103,6 +105,7 @@ export class LocalCluster extends ClusterComponent {
       clusterId: members.clusterId,
       // ClusterMembers completes only after every member has reported the planned config.
       configChecksums: eachAfterReady(({ checksum }) => checksum),
+      apiKeys,
       ...accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes)),
     } satisfies Partial<LocalCluster>);
     logFailureImpact("local-cluster", cluster, this);

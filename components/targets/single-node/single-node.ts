@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
 import { afterReady } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
+import { generateApiKeys } from "../../resources/api-keys.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
 import { logFailureImpact } from "../../resources/losses.ts";
@@ -75,11 +76,12 @@ export class SingleNode extends ClusterComponent {
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
     const runOn = optionAt(cluster, "target.single_node.run_on");
     const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
+    const { keyed, apiKeys } = generateApiKeys({ component: this, name, subject }, cluster);
     // On a remote host, the spec determines the node's paths.
     const { known, plan, placement } =
       runOn === "systemd"
-        ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), placement: undefined }
-        : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
+        ? { ...planArgs(this, subject, keyed, (value) => planSingleNode(value)), placement: undefined }
+        : planWithPlacement({ component: this, name, subject }, keyed, planSingleNode);
 
     const node = plan.apply((planned) => planned.node);
     const connectHost = plan.apply(getConnectHost);
@@ -121,6 +123,7 @@ export class SingleNode extends ClusterComponent {
       configChecksum: pulumi
         .all([running.configChecksum, afterReady(running, node)])
         .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum),
+      apiKeys,
       ...accessOutputs(this, plan, this.nodes, getSingleNodeListeners),
     } satisfies Partial<SingleNode>);
     logFailureImpact("single-node", cluster, this);

@@ -33,10 +33,14 @@ test("lists the cluster components, each with its own args and secret outputs", 
         .join(),
     ]);
   assert.deepEqual(components, [
-    ["quorumkit:compose:ComposeCluster", "overrides", "grafanaPassword,adminToken,backupPassword"],
-    ["quorumkit:kubernetes:KubernetesCluster", "discovered,overrides", "grafanaPassword,adminToken,backupPassword"],
-    ["quorumkit:local-cluster:LocalCluster", "overrides,runtime", "adminToken,backupPassword"],
-    ["quorumkit:single-node:SingleNode", "overrides,runtime", "adminToken,backupPassword"],
+    ["quorumkit:compose:ComposeCluster", "overrides", "grafanaPassword,adminToken,apiKeys,backupPassword"],
+    [
+      "quorumkit:kubernetes:KubernetesCluster",
+      "discovered,overrides",
+      "grafanaPassword,adminToken,apiKeys,backupPassword",
+    ],
+    ["quorumkit:local-cluster:LocalCluster", "overrides,runtime", "adminToken,apiKeys,backupPassword"],
+    ["quorumkit:single-node:SingleNode", "overrides,runtime", "adminToken,apiKeys,backupPassword"],
   ]);
 });
 
