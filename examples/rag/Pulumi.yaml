@@ -1,5 +1,5 @@
 name: rag
-description: Semantic search with MAIF, OllamaMax and Grape on this host
+description: Question answering with MAIF, OllamaMax, Grape and LangChain on this host
 runtime:
   name: nodejs
   options:

@@ -59,9 +59,14 @@ export async function provideModel(t: TestContext, stack: Stack, address: string
  * Waits until `count` nodes have a copy of the model.
  * @returns their ids, sorted
  */
-export function waitForCopies(address: string, model: string, count: number): Promise<string[]> {
+export function waitForCopies(
+  address: string,
+  model: string,
+  count: number,
+  headers: Record<string, string> = {},
+): Promise<string[]> {
   return until(`${count} copies of ${model}`, 180_000, async () => {
-    const response = await fetch(`${address}/api/v1/inference/models`);
+    const response = await fetch(`${address}/api/v1/inference/models`, { headers });
     const { models } = (await response.json()) as { models: { name: string; copies: { node_id: string }[] }[] };
     const found = models.find(({ name }) => name === model || name === `${model}:latest`);
     const nodes = [...new Set((found?.copies ?? []).map(({ node_id: id }) => id))].sort();
