@@ -17,7 +17,7 @@ const permission = () =>
     "a permission or role in lower case, for example *, read, data:write or cluster:*",
   );
 const collectionPattern = () =>
-  matching(/^(?:\*|[A-Za-z0-9][A-Za-z0-9._-]{0,62}\*?)$/, "a collection name, or a prefix followed by *");
+  matching(/^(?:\*|[A-Za-z0-9][A-Za-z0-9._-]{0,254}\*?)$/, "a collection name, or a prefix followed by *");
 const taskType = () =>
   matching(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "a task type: up to 63 letters, digits and . _ : -");
 
