@@ -16,6 +16,8 @@ const maif = new SingleNode("registry", {
 });
 
 const registryHost = maif.address.apply((address) => new URL(address).host);
+export const embeddingModel = pulumi.interpolate`${registryHost}/models/embedder`;
+export const chatModel = pulumi.interpolate`${registryHost}/models/chat`;
 
 // OllamaMax serves the models on three nodes, each with its own Ollama.
 const ollamamax = new LocalCluster("gateway", {
@@ -46,13 +48,19 @@ const grape = new SingleNode("search", {
   api: { port: 8400 },
   monitoring: { metricsPort: 8401 },
   security: { auth, apiKeys: [{ name: "app", permissions: ["writer"] }] },
+  // For clients of the native API, which may send only text. LangChain and Open WebUI send their own vectors.
+  vectors: {
+    embedding: {
+      url: pulumi.interpolate`${ollamamax.address}/v1`,
+      model: embeddingModel,
+      apiKey: ollamamax.apiKeys["app"],
+    },
+  },
 });
 
 export const registry = maif.address;
 export const gateway = ollamamax.address;
 export const search = grape.address;
-export const embeddingModel = pulumi.interpolate`${registryHost}/models/embedder`;
-export const chatModel = pulumi.interpolate`${registryHost}/models/chat`;
 
 // These outputs are secret.
 export const pushKey = maif.apiKeys["publisher"];

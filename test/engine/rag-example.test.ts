@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { readdir, rm, symlink } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { test } from "node:test";
-import { providePython } from "../../toolchain/testing/python.mjs";
+import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { readShellBlocks } from "../support/markdown.ts";
 import { waitForCopies } from "../support/model-cluster.ts";
 import { startOllama } from "../support/ollama/ollama.ts";
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { packKit } from "../support/packed-kit.ts";
 import { freePortBlock, freePorts } from "../support/ports.ts";
-import { provideOllama } from "../support/toolchain.ts";
+import { provideOllama, providePython } from "../support/toolchain.ts";
 import { copyExample, freeNodePorts } from "./example-kit.ts";
 
 type Outputs = Record<"registry" | "gateway" | "search" | "chatModel" | "gatewayKey" | "searchKey", string>;
@@ -69,4 +69,9 @@ test("LangChain answers a question about the docs, with vectors in Grape and mod
   const { result } = (await scrolled.json()) as { result: { points: { payload: { page_content: string } }[] } };
   const text = result.points[0]?.payload.page_content ?? assert.fail("glossary.md was not indexed");
   assert.match(await project.run(python, "rag.py", "ask", text), /\nSources: glossary\.md/);
+
+  // Grape embeds native documents through OllamaMax, with a generated key.
+  const client = new VectorClient(search, searchKey);
+  await client.post("documents/batch", { documents: ["raft", "bread"].map((id) => ({ id, content: `about ${id}` })) });
+  assert.deepEqual(await client.searchIds({ query: "about bread", mode: "vector", top_k: 1 }), ["bread"]);
 });
