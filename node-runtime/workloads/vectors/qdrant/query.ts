@@ -1,51 +1,38 @@
 /** Runs one query. */
+import type { ApiProblem } from "../../../http/problem.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { toBytes } from "../layout.ts";
 import { Pacer } from "../pacer.ts";
 import { collectionNotFound, invalidBody } from "../problems.ts";
 import { DocumentList } from "../render.ts";
 import type { VectorRouteDeps } from "../routes/common.ts";
-import type { Collection } from "../types.ts";
+import type { Collection, Filter } from "../types.ts";
 import { allOf } from "./filter.ts";
 import { requireVectorName } from "./input.ts";
 import { diversify } from "./mmr.ts";
 import { PointReader, type ReadRequest } from "./point-reader.ts";
-import { createRenderer, type FoundPoint, type Point, readPoints, toDocumentView } from "./points.ts";
+import { createRenderer, type FoundPoint, readPoints, toDocumentView } from "./points.ts";
 import type { Query } from "./query-input.ts";
 import { Scroll } from "./scroll.ts";
 
 type QueryDeps = Pick<VectorRouteDeps, "reader" | "searcher" | "settings">;
 
-interface Matches<Item> {
-  readonly collection: Collection;
-  readonly points: readonly Item[];
-}
-
 /** @returns a JSON array of scored points */
 export async function runQuery(deps: QueryDeps, request: ReadRequest, query: Query): Promise<JsonParts> {
   const { target, mmr, offset, limit, view } = query;
+  if (target === null) return list(deps, request, query);
   const { maxResults, timeout } = deps.settings().search;
   using pacer = new Pacer(Date.now() + timeout, false);
-  // Clients send a huge limit to get all matches, which is an error only if there are too many.
   const wanted = mmr?.candidates ?? offset + limit;
+  const { vector, filter } = Array.isArray(target)
+    ? await lookUp(deps, request, target, query.filter)
+    : { vector: target, filter: query.filter };
   const depth = Math.max(1, Math.min(wanted, maxResults));
-  const resolved = Array.isArray(target)
-    ? await lookUp(deps, request, target)
-    : { vector: target, excluded: undefined };
-  const { vector, excluded } = resolved;
-  const filter = allOf([
-    query.filter,
-    excluded === undefined ? null : { operator: "not", filter: { operator: "ids", ids: [excluded] } },
-  ]);
-  const { collection, points } = await (vector === null
-    ? list(deps, request, query, depth)
-    : search(deps, request, { ...query, filter }, vector, depth));
-  if (points.length === depth && wanted > depth) {
-    const field = mmr === undefined ? "limit" : "query.mmr.candidates_limit";
-    throw invalidBody(field, `asks for ${wanted} points, more than vectors.search.max_results (${maxResults})`);
-  }
+  const { collection, points } = await search(deps, request, { ...query, filter }, vector, depth);
+  // Clients send a huge limit to get all matches, which is an error only if there are too many.
+  if (points.length === depth && wanted > depth) throw tooManyResults(query, maxResults);
   let ranked = points.slice(0, wanted);
-  if (mmr !== undefined && vector !== null) {
+  if (mmr !== undefined) {
     ranked = await diversify(vector, ranked, { ...mmr, count: offset + limit, metric: collection.distance, pacer });
   }
   const render = createRenderer(collection, view);
@@ -57,29 +44,39 @@ export async function runQuery(deps: QueryDeps, request: ReadRequest, query: Que
   return results.finish();
 }
 
-async function lookUp(
-  deps: QueryDeps,
-  request: ReadRequest,
-  ids: string[],
-): Promise<{ vector: Float32Array; excluded: string }> {
-  const reader = await PointReader.open(deps.reader, request);
-  const point = await reader.get(ids);
-  if (point.vector === null) throw invalidBody("query", "names a point that has no vector");
-  return { vector: point.vector, excluded: point.id };
+function tooManyResults({ mmr }: Query, maxResults: number): ApiProblem {
+  const subject = mmr === undefined ? "limit plus offset" : "candidates_limit";
+  return invalidBody("", `${subject} is more than vectors.search.max_results (${maxResults})`);
 }
 
-async function list(
-  deps: QueryDeps,
+/** A query by ID finds the neighbors of that point. */
+async function lookUp(
+  { reader }: QueryDeps,
   request: ReadRequest,
-  query: Query,
-  depth: number,
-): Promise<Matches<Point & { score: number }>> {
+  ids: string[],
+  filter: Filter | null,
+): Promise<{ vector: Float32Array; filter: Filter | null }> {
+  const { id, vector } = await (await PointReader.open(reader, request)).get(ids);
+  if (vector === null) throw invalidBody("query", "names a point that has no vector");
+  return { vector, filter: allOf([filter, { operator: "not", filter: { operator: "ids", ids: [id] } }]) };
+}
+
+/** Without a query, Qdrant lists the points by ID, with the score 1. */
+async function list(deps: QueryDeps, request: ReadRequest, query: Query): Promise<JsonParts> {
+  const { filter, offset, limit, view } = query;
+  const { maxResults, timeout } = deps.settings().search;
   if (query.threshold !== undefined) throw invalidBody("score_threshold", "needs a query");
+  using pacer = new Pacer(Date.now() + timeout, false);
   const reader = await PointReader.open(deps.reader, request);
-  const points: (Point & { score: number })[] = [];
-  for await (const point of new Scroll(reader, query.filter, depth).run(null, query.view.includeVector))
-    points.push({ ...point, score: 1 });
-  return { collection: reader.collection, points };
+  const render = createRenderer(reader.collection, view);
+  const results = new DocumentList();
+  let count = 0;
+  for await (const point of new Scroll(reader, filter, offset + limit).run(null, view.includeVector)) {
+    if ((count += 1) > maxResults) throw tooManyResults(query, maxResults);
+    if (count > offset) results.add(render(point, 1));
+    if (pacer.isDue) await pacer.pause();
+  }
+  return results.finish();
 }
 
 async function search(
@@ -88,7 +85,7 @@ async function search(
   query: Query,
   vector: Float32Array,
   limit: number,
-): Promise<Matches<FoundPoint>> {
+): Promise<{ collection: Collection; points: FoundPoint[] }> {
   const { filter, ef, threshold } = query;
   const view = toDocumentView(query.view.includeVector || query.mmr !== undefined);
   const options = { filter, ef, limit, view };

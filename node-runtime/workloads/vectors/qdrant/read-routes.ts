@@ -94,7 +94,9 @@ export function searchRoutes(app: FastifyInstance, deps: VectorRouteDeps): void 
   ] as const) {
     app.post(`${base}/${path}`, http.routeOptions({ ...config, quota: "searches" }), async (request, reply) => {
       const query = parse(input.parseJson(getRawBody(request)));
-      return http.sendParts(reply, [open, ...(await runQuery(deps, http.toReadRequest(request), query)), close]);
+      // Only a list can take longer than a search, and a signal costs CPU time.
+      const target = { ...http.toReadRequest(request), ...(query.target === null && { signal: request.signal }) };
+      return http.sendParts(reply, [open, ...(await runQuery(deps, target, query)), close]);
     });
     app.post(`${base}/${path}/batch`, http.routeOptions(config), async (request, reply) => {
       const queries = http.parseBody(batchBody, request).searches.map((body, at) => parseInBatch(parse, body, at));
