@@ -70,6 +70,8 @@ export interface DocumentInput extends StoredDocument {
   readonly hasId: boolean;
   /** What the request calls the vector. */
   readonly vectorName?: string;
+  /** The ID in the request, if {@link id} is its normalized form. */
+  readonly originalId?: string;
 }
 
 export interface DocumentError extends fields.FieldFault {

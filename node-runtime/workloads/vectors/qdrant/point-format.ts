@@ -54,8 +54,9 @@ export const pointFormat: WriteFormat = {
     if ("message" in parts) return at("payload", parts);
     const metadata = parseMetadata(parts.fields);
     if (typeof metadata !== "string") return at("payload", metadata);
-    const { content } = parts;
-    return { id, content: compression && content !== null ? compressContent(content) : content, metadata, ...named };
+    const content = compression && parts.content !== null ? compressContent(parts.content) : parts.content;
+    const original = typeof data.id === "string" && data.id !== id && { originalId: data.id };
+    return { id, ...original, content, metadata, ...named };
   },
 };
 

@@ -45,8 +45,8 @@ export class PointReader {
   }
 
   /** Returns those of the IDs that exist and match the filter, in byte order. */
-  selectIds(ids: readonly string[], filter: Filter | null = null): Promise<string[]> {
-    return this.listIds(allOf([{ operator: "ids", ids }, filter]), "", ids.length);
+  async selectIds(ids: readonly string[], filter: Filter | null = null): Promise<string[]> {
+    return ids.length === 0 ? [] : this.listIds(allOf([{ operator: "ids", ids }, filter]), "", ids.length);
   }
 
   /**

@@ -78,7 +78,7 @@ export class Scroll {
     // Integer IDs are mostly consecutive, so the next ones can be guessed.
     for (let size = Math.min(this.#limit + 1, windowSize), found = 1; found > 0; size = windowSize) {
       const window = Array.from({ length: size }, (_, at) => String(next + BigInt(at))).filter(isInteger);
-      const existing = new Set(window.length === 0 ? [] : await this.#reader.selectIds(window, this.#filter));
+      const existing = new Set(await this.#reader.selectIds(window, this.#filter));
       yield* window.filter((id) => existing.has(id));
       [next, found] = [next + BigInt(size), existing.size];
     }

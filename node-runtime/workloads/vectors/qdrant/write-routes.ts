@@ -2,6 +2,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
 import { createClientSignal } from "../../../http/deadlines.ts";
+import type { DocumentInput } from "../input/documents.ts";
 import type { Selection, Update } from "../input/selection.ts";
 import { compressContent, readContent } from "../layout.ts";
 import { invalidBody } from "../problems.ts";
@@ -39,6 +40,18 @@ function parseSelector({ points = null, filter = null }: Selector): { selection:
   return { selection: { ids: ids.flat() }, points: ids };
 }
 
+/** Checks the vectors' names. The native API can store a UUID in another spelling, and an upsert must replace that document. */
+async function resolvePoints(reader: PointReader, documents: readonly DocumentInput[]): Promise<DocumentInput[]> {
+  for (const { index, vectorName } of documents) {
+    if (vectorName !== undefined) input.requireVectorName(`points[${index}].vector`, vectorName, reader.collection);
+  }
+  const existing = new Set(await reader.selectIds(documents.flatMap(({ originalId }) => originalId ?? [])));
+  return documents.map((document) => {
+    const { originalId = "" } = document;
+    return existing.has(originalId) ? { ...document, id: originalId } : document;
+  });
+}
+
 function toUpdate(change: (payload: Payload) => Payload, compression: boolean): Update {
   return {
     field: "payload",
@@ -71,12 +84,14 @@ export function writeRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
     async (request, reply) => {
       const { scope, name } = http.toReadRequest(request);
       const parsed = await bodies.parse("points", request);
-      const { collection } = await open(request);
-      for (const { index, vectorName } of parsed.documents) {
-        if (vectorName !== undefined) input.requireVectorName(`points[${index}].vector`, vectorName, collection);
-      }
+      const documents = await resolvePoints(await open(request), parsed.documents);
       const quota = request.holderLimits?.documents;
-      await writer.upsert(scope, name, parsed, { partial: false, quota, signal: createClientSignal(reply) });
+      await writer.upsert(
+        scope,
+        name,
+        { ...parsed, documents },
+        { partial: false, quota, signal: createClientSignal(reply) },
+      );
       return http.sendResult(reply, completed);
     },
   );
@@ -98,7 +113,7 @@ export function writeRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
     const { scope, name } = http.toReadRequest(request);
     const { selection, points } = parseSelector(body);
     const source = await open(request);
-    const existing = new Set(points.length === 0 ? [] : await source.selectIds(points.flat()));
+    const existing = new Set(await source.selectIds(points.flat()));
     const missing = points.find((ids) => !ids.some((id) => existing.has(id)));
     if (missing !== undefined) throw pointNotFound(missing);
     const limits = { quota: request.holderLimits?.documents, signal: createClientSignal(reply) };

@@ -122,6 +122,8 @@ async function testDocuments(client: VectorClient): Promise<void> {
     (await client.post("documents/list", { collection: "native" }))["documents"],
     documents.map(({ id, content = null, metadata }) => ({ id, content, metadata: { ...metadata, seen: 1 } })),
   );
+  await ok(client, "PUT", path, { points: [{ id: hex, vector, payload: { content: "replaced" } }] });
+  assert.deepEqual(await client.searchIds({ collection: "native", query: "digest replaced", top_k: 3 }), [hex]);
   await ok(client, "POST", `${path}/delete`, { points: [hex, "raft", 9] });
   assert.deepEqual(await client.listIds({ collection: "native" }), ["10"]);
 }
