@@ -17,6 +17,7 @@ const options = {
       { enabled: false },
     ]),
   ),
+  security: { auth: { enabled: true }, api_keys: [{ name: "app", permissions: ["writer"] }] },
   vectors: { dimension, weaviate: { offload_after: "1s" } },
 };
 
@@ -32,11 +33,14 @@ test("documents written through the load balancer survive the growth to three me
     gateway: "10.213.97.1",
   });
   resources.defer(() => compose.remove());
-  const client = new VectorClient(compose.balancer);
+
+  await timed(t, "one member", () => compose.up(layer(options, { members: 1 })));
+  const { app } = (await compose.stack.outputs())["apiKeys"]?.value as { app: string };
+  const client = new VectorClient(compose.balancer, app);
+  assert.equal((await client.withKey("wrong").sendQdrant("GET", "/collections")).status, 401);
   const write = (first: number) =>
     until("a batch is written", 30_000, () => client.post("documents/batch", batchOf(first, 100)));
 
-  await timed(t, "one member", () => compose.up(layer(options, { members: 1 })));
   await write(0);
   await assertQdrantApi(client, 5_001);
   const writers = new Writers(t, () => [client], 2, 1_000);

@@ -23,12 +23,14 @@ const options = {
     ["prometheus", "alertmanager", "grafana", "nginx_exporter"].map((name) => [name, { enabled: false }]),
   ),
   load_balancer: { rate_limits: { search: { requests_per_second: 10_000, burst: 1_000 } } },
+  security: { auth: { enabled: true }, api_keys: [{ name: "app", permissions: ["writer"] }] },
   vectors: { dimension, weaviate: { offload_after: "1s" } },
 };
 
 async function up(changes: Changes = {}): Promise<void> {
   await stack.up(layer(options, changes));
-  client = new VectorClient(await stack.address());
+  const { app } = (await stack.stack.outputs())["apiKeys"]?.value as { app: string };
+  client = new VectorClient(await stack.address(), app);
 }
 
 const write = (first: number) =>
@@ -52,6 +54,7 @@ test("one member grows to three, and keeps its documents", async (t) => {
   await write(100);
   await assertFound(client, [...seedsOf(0, 200), ...(await writers.stop())]);
   await assertQdrantApi(client, 5_003);
+  assert.equal((await client.withKey("wrong").sendQdrant("GET", "/collections")).status, 401);
   await stack.stack.preview({ color: "never", expectNoChanges: true });
 });
 
