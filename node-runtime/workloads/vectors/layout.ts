@@ -106,8 +106,9 @@ export interface StoredDocument {
 
 const minCompressedBytes = 1024;
 
-/** Returns the content unchanged if compression would not outweigh base64. */
-export function compressContent(content: string): string | Uint8Array {
+/** Returns the content unchanged if compression is off, or would not outweigh base64. */
+export function compressContent(content: string | null, isEnabled: boolean): StoredDocument["content"] {
+  if (content === null || !isEnabled) return content;
   const bytes = Buffer.byteLength(content);
   if (bytes < minCompressedBytes) return content;
   const compressed = zstdCompressSync(content);

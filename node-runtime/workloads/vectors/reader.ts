@@ -1,6 +1,5 @@
 /** Gets, lists and counts documents, and describes collections. */
 import type { JsonParts } from "../../http/send-json.ts";
-import { getPrefixEnd } from "../../store/keys.ts";
 import type { Collections } from "./collections.ts";
 import type { VectorContext } from "./context.ts";
 import type { CurrentDocument } from "./document-store.ts";
@@ -10,6 +9,7 @@ import { type CollectionDescription, describeCollection, type Monitor } from "./
 import { collectionNotFound } from "./problems.ts";
 import { allowsStale, type ConsistencyLevel } from "./read-barrier.ts";
 import { allowsName, hasFilter, mayRead, restrictFilter, type Scope } from "./scope.ts";
+import { listStoredIds } from "./stored-ids.ts";
 import type { Collection, DocumentView, Filter } from "./types.ts";
 
 interface ReaderDeps extends VectorContext {
@@ -83,15 +83,7 @@ export class Reader {
       if (indexed === undefined) return [];
       const { uid } = indexed.collection;
       if (query.filter !== null) return (await engine.listRevisions({ ...query, uid })).map(({ id }) => id);
-      const prefix = documentKey(uid);
-      const { entries } = await store.range({
-        start: `${prefix}${after}\0`,
-        end: getPrefixEnd(prefix) ?? "",
-        limit,
-        keysOnly: true,
-        consistency: query.allowsStale === true ? "stale" : "linearizable",
-      });
-      return entries.map(({ key }) => key.slice(prefix.length));
+      return (await listStoredIds(store, { ...query, uid })).ids;
     });
   }
 

@@ -1,5 +1,6 @@
 /** The limits of an API key. Every service takes a scope and enforces it, so that no API can omit a check. */
 import type { AccessScope } from "@quorumkit/schema/internal/workloads/limits.ts";
+import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { matchesFilter } from "./match-filter.ts";
 import type { Filter } from "./types.ts";
@@ -41,8 +42,7 @@ export function requireNoFilter(scope: Scope, action: string): void {
 
 /** Adds the key's filter to that of a request. */
 export function restrictFilter(scope: Scope, filter: Filter | null): Filter | null {
-  const own = scope?.filter ?? null;
-  return own === null || filter === null ? (own ?? filter) : { operator: "and", filters: [own, filter] };
+  return allOf([scope?.filter ?? null, filter]);
 }
 
 export function mayRead(scope: Scope, metadata: Metadata): boolean {

@@ -17,6 +17,12 @@ export type Filter =
 
 export type FilterCondition = Exclude<Filter, { operator: "and" | "or" | "not" }>;
 
+/** Null stands for no condition. */
+export function allOf(parts: readonly (Filter | null)[]): Filter | null {
+  const filters = parts.filter((part) => part !== null);
+  return filters.length > 1 ? { operator: "and", filters } : (filters[0] ?? null);
+}
+
 export function listConditions(filter: Filter | null): FilterCondition[] {
   if (filter === null) return [];
   if ("filters" in filter) return filter.filters.flatMap(listConditions);

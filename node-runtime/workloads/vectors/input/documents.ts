@@ -190,7 +190,7 @@ function parseDocument(
   const content = given.content ?? null;
   if (content === null && vector === null && allowsEmpty !== true)
     return { field: "content", message: "is required if there is no vector" };
-  return { content: compression && content !== null ? compressContent(content) : content, metadata, vector };
+  return { content: compressContent(content, compression), metadata, vector };
 }
 
 /** Describes an error like a field error of the rest of the API, and adds the document's position and ID. */

@@ -1,7 +1,12 @@
 /** Translates Qdrant's filters. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import { isDateField, parseDate, toDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
-import { checkScalar, filterLimits, listConditions } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
+import {
+  allOf,
+  checkScalar,
+  filterLimits,
+  listConditions,
+} from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { invalidBody } from "../problems.ts";
 import type { Bound, Filter, Scalar } from "../types.ts";
 import { maxIds, parseIds } from "./ids.ts";
@@ -27,7 +32,8 @@ const not = (filter: Filter): Filter => ({ operator: "not", filter });
  * Returns null for a filter without conditions.
  * @throws ApiProblem
  */
-export function parseFilter(value: unknown, path = "filter"): Filter | null {
+export function parseFilter(value: unknown): Filter | null {
+  const path = "filter";
   const filter = value === undefined || value === null ? null : parseClauses(value, path, 0);
   const conditions = listConditions(filter);
   const values = conditions.reduce((sum, each) => sum + ("values" in each ? each.values.length : 0), 0);
@@ -41,11 +47,6 @@ export function parseFilter(value: unknown, path = "filter"): Filter | null {
   // A UUID can stand for two IDs.
   if (ids > 2 * maxIds) throw invalidBody(path, `must have at most ${maxIds} IDs`);
   return filter;
-}
-
-export function allOf(parts: readonly (Filter | null)[]): Filter | null {
-  const filters = parts.filter((part) => part !== null);
-  return filters.length > 1 ? { operator: "and", filters } : (filters[0] ?? null);
 }
 
 /** Returns the fields that are not null. */

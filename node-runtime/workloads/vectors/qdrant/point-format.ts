@@ -54,7 +54,7 @@ export const pointFormat: WriteFormat = {
     if ("message" in parts) return at("payload", parts);
     const metadata = parseMetadata(parts.fields);
     if (typeof metadata !== "string") return at("payload", metadata);
-    const content = compression && parts.content !== null ? compressContent(parts.content) : parts.content;
+    const content = compressContent(parts.content, compression);
     const original = typeof data.id === "string" && data.id !== id && { originalId: data.id };
     return { id, ...original, content, metadata, ...named };
   },

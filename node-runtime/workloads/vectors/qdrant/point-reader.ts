@@ -1,4 +1,5 @@
 /** The reads of one request from one collection. */
+import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { toChunks } from "../chunks.ts";
 import { collectionNotFound } from "../problems.ts";
 import type { ConsistencyLevel } from "../read-barrier.ts";
@@ -6,7 +7,6 @@ import type { Reader } from "../reader.ts";
 import type { Scope } from "../scope.ts";
 import type { Collection, Filter } from "../types.ts";
 import { pointNotFound } from "./errors.ts";
-import { allOf } from "./filter.ts";
 import { type Point, readPoints, toDocumentView } from "./points.ts";
 
 export interface ReadRequest {

@@ -1,4 +1,5 @@
 /** Runs one query. */
+import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { ApiProblem } from "../../../http/problem.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { toBytes } from "../layout.ts";
@@ -7,7 +8,6 @@ import { collectionNotFound, invalidBody } from "../problems.ts";
 import { DocumentList } from "../render.ts";
 import type { VectorRouteDeps } from "../routes/common.ts";
 import type { Collection, Filter } from "../types.ts";
-import { allOf } from "./filter.ts";
 import { requireVectorName } from "./input.ts";
 import { diversify } from "./mmr.ts";
 import { PointReader, type ReadRequest } from "./point-reader.ts";

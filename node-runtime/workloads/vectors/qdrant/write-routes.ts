@@ -61,7 +61,7 @@ function toUpdate(change: (payload: Payload) => Payload, compression: boolean): 
       if ("message" in parts) throw invalidBody(`payload${parts.field}`, parts.message);
       const { content, fields } = parts;
       if (content === previous.content) return { content: document.content, fields };
-      return { content: compression && content !== null ? compressContent(content) : content, fields };
+      return { content: compressContent(content, compression), fields };
     },
   };
 }

@@ -1,8 +1,8 @@
 /** Lists documents in the order of their IDs. To sort by text, Weaviate reads every match, so the order comes from etcd. */
-import { compareKeys, getPrefixEnd } from "../../../store/keys.ts";
+import { compareKeys } from "../../../store/keys.ts";
 import type { Store } from "../../../store/store.ts";
-import { documentKey } from "../layout.ts";
 import type { ListQuery } from "../local-index/protocol.ts";
+import { listStoredIds } from "../stored-ids.ts";
 import type { Filter } from "../types.ts";
 import { listReplaced } from "./change-log.ts";
 import { encodeId, selectIds } from "./filters.ts";
@@ -39,21 +39,14 @@ export async function listVersions(
 
 /** Can omit a document that is replaced meanwhile. */
 async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, query: ListQuery): Promise<Version[]> {
-  const { uid, filter, limit, allowsStale } = query;
+  const { filter, limit } = query;
   if (filter !== null && namesFewIds(filter)) return listSparse(reader, query.after, limit);
-  const prefix = documentKey(uid);
   const found: Version[] = [];
   for (let [after, checked] = [query.after, 0]; found.length < limit;) {
     if (filter !== null && !reader.isApproximate && found.length + 1 < checked * minMatchShare)
       return found.concat(await listSparse(reader, after, limit - found.length));
-    const { entries, more } = await store.range({
-      start: `${prefix}${after}\0`,
-      end: getPrefixEnd(prefix) ?? "",
-      limit: Math.min(idsPerStep, Math.max(Math.min(limit, 128), checked)),
-      keysOnly: true,
-      consistency: allowsStale === true ? "stale" : "linearizable",
-    });
-    const ids = entries.map(({ key }) => key.slice(prefix.length));
+    const size = Math.min(idsPerStep, Math.max(Math.min(limit, 128), checked));
+    const { ids, more } = await listStoredIds(store, { ...query, after, limit: size });
     // The limit exceeds the revisions that these documents have.
     if (ids.length > 0) found.push(...(await reader.find(100 + 4 * ids.length, {}, { conditions: [selectIds(ids)] })));
     if (!more) break;
