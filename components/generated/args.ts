@@ -1414,6 +1414,8 @@ export interface ArtifactsArgs {
   cacheSize?: Input<string>;
   /** Repositories that clients may read without a credential if authentication is enabled. Default: []. Apply mode: hot. Since 0.1.0. */
   publicRepositories?: Input<Input<string>[]>;
+  /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Apply mode: hot. Since 0.1.0. */
+  externalUrl?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
   retention?: Input<ArtifactsRetentionArgs>;
   garbageCollection?: Input<ArtifactsGarbageCollectionArgs>;

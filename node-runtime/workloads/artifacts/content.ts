@@ -35,6 +35,8 @@ export class Content {
   /** Downloads wait for their next block if the blocks of all of them would exceed this. */
   readonly #memory: Semaphore;
   #readers = 0;
+  /** The reads in progress: the ID of the blob, and the `performance.now()` of their start. */
+  readonly active: Set<{ readonly id: string; readonly startedAt: number }> = new Set();
 
   constructor(blocks: Blocks, memoryBytes: number = getMemoryLimit() / 4) {
     this.#memory = new Semaphore(memoryBytes);
@@ -54,18 +56,25 @@ export class Content {
     const list = this.#blockLists.get(id) ?? (await readBlockList(store, id, size));
     this.#blockLists.set(id, list);
     const fetch = (block: BlockRef): Promise<Lease> => this.#blocks.read(block);
-    for await (const { block, bytes } of this.#readAhead(listBlocks(id, list, range), fetch)) {
-      if (block.size === size && size <= smallBlobBytes) this.#small.set(blob.digest, bytes);
-      yield bytes.subarray(Math.max(0, range.start - block.offset), range.end - block.offset);
+    const reading = { id, startedAt: performance.now() };
+    this.active.add(reading);
+    try {
+      for await (const { block, bytes } of this.#readAhead(listBlocks(id, list, range), fetch)) {
+        if (block.size === size && size <= smallBlobBytes) this.#small.set(blob.digest, bytes);
+        yield bytes.subarray(Math.max(0, range.start - block.offset), range.end - block.offset);
+      }
+    } finally {
+      this.active.delete(reading);
     }
   }
 
   /**
-   * Reads a whole blob or upload, bypassing all caches.
+   * Reads a blob or upload, bypassing all caches.
+   * @param start the offset of a block
    * @throws ApiProblem, StoreError
    */
-  async *readStored(store: Reader, id: string, size: number): AsyncGenerator<Buffer, void> {
-    const blocks = listBlocks(id, await readBlockList(store, id, size), { start: 0, end: size });
+  async *readStored(store: Reader, id: string, size: number, start = 0): AsyncGenerator<Buffer, void> {
+    const blocks = listBlocks(id, await readBlockList(store, id, size), { start, end: size });
     const fetch = async (block: BlockRef): Promise<Lease> => {
       const bytes = await this.#blocks.storage.read(block);
       return { bytes, release: recycle.bind(undefined, bytes) };

@@ -15,6 +15,7 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
   routes,
+  permissions: { "artifacts:pull": "data:read", "artifacts:push": "data:write", "artifacts:delete": "data:write" },
   bucket: ({ artifacts: { storage } }) => (storage.backend === "s3" ? storage.s3 : undefined),
   rules,
   clusterRules,

@@ -248,6 +248,12 @@ export const artifacts = section(
       apply: "hot",
       example: ["library/*"],
     }),
+    externalUrl: option(httpUrl().optional(), {
+      description:
+        "The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it.",
+      apply: "hot",
+      example: "https://registry.example.com",
+    }),
     storage: storage.prefault({}),
     retention: retention.prefault({}),
     garbageCollection: garbageCollection.prefault({}),

@@ -23,8 +23,11 @@ export interface BlockStorage {
    * @param verify whether a listing is not proof enough
    */
   has(block: BlockRef, verify: boolean): Promise<boolean>;
-  /** Deletes this node's share of a blob's blocks. Idempotent. */
-  remove(id: string): Promise<void>;
+  /**
+   * Deletes this node's share of a blob's blocks. Idempotent. If a block cannot be deleted, it throws after it has tried the others.
+   * @param onDeleted receives the size of each deleted block
+   */
+  remove(id: string, onDeleted: (bytes: number) => void): Promise<void>;
 }
 
 export const idPattern = /^[0-9a-f]{32}-(?:public|sensitive|compliance)$/;

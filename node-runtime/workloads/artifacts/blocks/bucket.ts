@@ -94,11 +94,18 @@ export class Bucket implements BlockStorage {
     });
   }
 
-  remove(id: string): Promise<void> {
+  remove(id: string, onDeleted: (bytes: number) => void): Promise<void> {
     return this.#client.run(`removing ${folderOf(id)}`, async () => {
-      for await (const { Key = "" } of this.#client.objects(`${folderOf(id)}/`)) {
-        await this.#client.delete(Key.slice(this.#client.prefix.length));
+      const errors: unknown[] = [];
+      for await (const { Key = "", Size = 0 } of this.#client.objects(`${folderOf(id)}/`)) {
+        try {
+          await this.#client.delete(Key.slice(this.#client.prefix.length));
+          onDeleted(Size);
+        } catch (error) {
+          errors.push(error);
+        }
       }
+      if (errors.length > 0) throw errors[0];
     });
   }
 

@@ -1,6 +1,6 @@
 /** Block files in a directory. It does not verify them. */
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir, rename, rm, rmdir, statfs } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ignoreMissing, syncDirectories } from "../../../common/files.ts";
 import { type BlockRef, folderOf, pathOf } from "./block.ts";
@@ -72,8 +72,19 @@ export class BlockDirectory {
     await rmdir(dirname(join(this.root, path))).catch(() => undefined);
   }
 
-  removeBlob(id: string): Promise<void> {
-    return rm(join(this.root, folderOf(id)), { recursive: true, force: true });
+  /** See `BlockStorage.remove`. */
+  async removeBlob(id: string, onDeleted: (bytes: number) => void): Promise<void> {
+    const folder = join(this.root, folderOf(id));
+    for (const name of await this.list(id)) {
+      try {
+        const { size } = await stat(join(folder, name));
+        await rm(join(folder, name));
+        onDeleted(size);
+      } catch {
+        // If the file is still there, removing the folder reports the error.
+      }
+    }
+    await rm(folder, { recursive: true, force: true });
   }
 
   /** @returns the size of the filesystem, and the bytes that blocks may still use */

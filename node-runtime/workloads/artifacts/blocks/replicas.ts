@@ -159,8 +159,8 @@ export class Replicas implements BlockStorage {
     return Promise.race([promise, Promise.all(nodes.map(checkNode)).then(() => needed <= 0)]);
   }
 
-  async remove(id: string): Promise<void> {
-    await this.#deps.directory?.removeBlob(id);
+  async remove(id: string, onDeleted: (bytes: number) => void): Promise<void> {
+    await this.#deps.directory?.removeBlob(id, onDeleted);
   }
 
   #addLag(nodeId: string, writes: number): void {

@@ -47,10 +47,12 @@ export class Sweeper {
     // After a failover, the new primary may still have a blob that this region had released.
     if (await isListed(rawStore, id)) return true;
     if (!(await ownership.mayDelete(id))) return false;
-    await blocks.storage.remove(id).catch((error: unknown) => {
-      metrics.storageErrors.write.inc();
-      throw error;
-    });
+    await blocks.storage
+      .remove(id, () => undefined)
+      .catch((error: unknown) => {
+        metrics.storageErrors.write.inc();
+        throw error;
+      });
     this.#deletedAt.set(id, first ?? performance.now());
     return first !== undefined;
   }

@@ -28,17 +28,18 @@ export interface RouteDeps extends ArtifactContext {
   readonly stopping: AbortSignal;
 }
 
-export const writeConfig: FastifyContextConfig = { basicAuth: true };
+export const writeConfig: FastifyContextConfig = { basicAuth: true, permission: "artifacts:push" };
+export const deleteConfig: FastifyContextConfig = { basicAuth: true, permission: "artifacts:delete" };
 
 /** For requests that take as long as the content needs. They are authorized once, when they start. */
-export const transferConfig: FastifyContextConfig = { basicAuth: true, untimed: true };
+export const transferConfig: FastifyContextConfig = { ...writeConfig, untimed: true };
 
 export function readConfig({ settings }: RouteDeps): FastifyContextConfig {
   const allowsAnonymous = ({ params }: FastifyRequest): boolean => {
     const { name } = params as { name?: string };
     return name !== undefined && matchesAny(settings().publicRepositories, name);
   };
-  return { basicAuth: true, readsReplica: true, rateLimit: "delayed", allowsAnonymous };
+  return { basicAuth: true, permission: "artifacts:pull", readsReplica: true, rateLimit: "delayed", allowsAnonymous };
 }
 
 function isWithinLimits({ holderLimits }: FastifyRequest, name: string): boolean {

@@ -54,7 +54,7 @@ export function fileRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.post(
     `${base}/:name/-/signed-urls`,
     {
-      config: { ...writeConfig, permission: "data:read" },
+      config: { ...writeConfig, permission: "artifacts:pull" },
       schema: {
         tags,
         summary: "Create a download URL that needs no credential",

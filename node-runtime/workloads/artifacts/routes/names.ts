@@ -8,7 +8,15 @@ import { problemResponses } from "../../../http/problem.ts";
 import { decode, keys, read, type Reader, type VersionRecord } from "../layout.ts";
 import { findVersion, list, requireRepository } from "../listings.ts";
 import { repositoryNotFound } from "../problems.ts";
-import { authorize, listRepositories, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import {
+  authorize,
+  deleteConfig,
+  listRepositories,
+  readCondition,
+  readConfig,
+  type RouteDeps,
+  writeConfig,
+} from "./common.ts";
 import { base, conditionHeaders, cursorField, limitField, nameField, nameParams, noContent } from "./schemas.ts";
 import { type VersionResponse, renderVersion, tagField, tags, versionField, versionResponse } from "./schemas.ts";
 
@@ -60,7 +68,7 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.delete(
     `${base}/:name`,
     {
-      config: writeConfig,
+      config: deleteConfig,
       // A query such as `?version=1` must not be ignored here.
       schema: {
         tags,
@@ -126,7 +134,7 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.delete(
     url,
     {
-      config: writeConfig,
+      config: deleteConfig,
       schema: {
         tags,
         summary: "Delete a version and its tags",
@@ -187,7 +195,7 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.delete(
     url,
     {
-      config: writeConfig,
+      config: deleteConfig,
       schema: { ...change, summary: "Delete a tag", response: { ...deleted, ...problemResponses(412) } },
     },
     async (request, reply) => {
@@ -231,7 +239,7 @@ function retentionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     keep_versions: z.int().min(1).max(1_000_000).nullish(),
     max_age: duration({ min: "1s", max: "36500d" }).nullish(),
   });
-  app.put(url, { config: writeConfig, schema: { ...schema, summary: "Set the retention policy", body } }, (request) =>
+  app.put(url, { config: deleteConfig, schema: { ...schema, summary: "Set the retention policy", body } }, (request) =>
     change(request, {
       keepVersions: request.body.keep_versions ?? undefined,
       maxAge: request.body.max_age ?? undefined,
@@ -239,7 +247,7 @@ function retentionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   );
   app.delete(
     url,
-    { config: writeConfig, schema: { ...schema, summary: "Return to the default retention policy" } },
+    { config: deleteConfig, schema: { ...schema, summary: "Return to the default retention policy" } },
     (request) => change(request, undefined),
   );
 }

@@ -7,7 +7,16 @@ import { acceptsClass, classOfRepository } from "../placement.ts";
 import { artifactProblem, blobNotFound } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
 import type { Body, Upload } from "../uploads.ts";
-import { authorize, mayRead, readBody, readConfig, type RouteDeps, transferConfig, writeConfig } from "./common.ts";
+import {
+  authorize,
+  deleteConfig,
+  mayRead,
+  readBody,
+  readConfig,
+  type RouteDeps,
+  transferConfig,
+  writeConfig,
+} from "./common.ts";
 import { sendBlob } from "./download.ts";
 import { hidden, type RegistryRequest, renewLink } from "./registry-support.ts";
 
@@ -32,7 +41,7 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
       await sendBlob(deps, request, reply, { view, blob: { digest, ...link.value }, etag: digest, headers });
     },
   });
-  app.delete<RegistryRequest>(blobUrl, hidden(writeConfig), async (request, reply) => {
+  app.delete<RegistryRequest>(blobUrl, hidden(deleteConfig), async (request, reply) => {
     await catalog.deleteBlob(authorize(deps, request, "write"), parseDigest(request.params.digest));
     return reply.code(202).send();
   });
@@ -59,7 +68,7 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
   }
   const find = (request: FastifyRequest<RegistryRequest>): Promise<Upload> =>
     uploads.find(authorize(deps, request, "write"), request.params.id);
-  app.get<RegistryRequest>(uploadUrl, hidden({ ...writeConfig, permission: "data:write" }), async (request, reply) =>
+  app.get<RegistryRequest>(uploadUrl, hidden(writeConfig), async (request, reply) =>
     reply
       .code(204)
       .headers(uploadHeaders(await find(request)))
@@ -129,7 +138,7 @@ async function mountBlob(
   { name, from, digest }: { name: string; from: string; digest: string },
 ): Promise<boolean> {
   const isPublic = matchesAny(deps.settings().publicRepositories, from);
-  if (!isPublic && !(mayRead(deps, request, from) && (await deps.permits(request, "data:read")))) return false;
+  if (!isPublic && !(mayRead(deps, request, from) && (await deps.permits(request, "artifacts:pull")))) return false;
   const dataClass = classOfRepository(deps.config(), name);
   const source = await read(deps.store, keys.link(from, digest));
   if (source?.value.class !== dataClass || !acceptsClass(deps, dataClass)) return false;

@@ -7,7 +7,7 @@ import { isTag, parseDigest, parseTag } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
 import { list, requireRepository } from "../listings.ts";
 import { artifactProblem, manifestNotFound } from "../problems.ts";
-import { authorize, readBody, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { authorize, deleteConfig, readBody, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
 import { sendBlob } from "./download.ts";
 import { hidden, readPage, type RegistryRequest, renewLink, sendJson } from "./registry-support.ts";
 
@@ -70,7 +70,7 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
     if (named !== undefined && tags.length > 0) void reply.header("oci-tag", tags.join(", "));
     return reply.code(201).send();
   });
-  app.delete<RegistryRequest>(manifestUrl, hidden(writeConfig), async (request, reply) => {
+  app.delete<RegistryRequest>(manifestUrl, hidden(deleteConfig), async (request, reply) => {
     const name = authorize(deps, request, "write");
     const { reference } = request.params;
     if (reference.includes(":")) await catalog.deleteManifest(name, parseDigest(reference));

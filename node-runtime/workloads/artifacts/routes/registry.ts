@@ -4,7 +4,7 @@ import { reportError } from "../../../http/error-handlers.ts";
 import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
 import type { problemCodes } from "../problems.ts";
 import { acceptStreams } from "../../../http/streamed-body.ts";
-import { listRepositories, readConfig, type RouteDeps, writeConfig } from "./common.ts";
+import { listRepositories, readConfig, type RouteDeps } from "./common.ts";
 import { blobRoutes } from "./registry-blobs.ts";
 import { manifestRoutes } from "./registry-manifests.ts";
 import { hidden, readPage, sendJson } from "./registry-support.ts";
@@ -65,7 +65,7 @@ export function registryRoutes(app: FastifyInstance, deps: RouteDeps): void {
   });
   blobRoutes(app, deps);
   manifestRoutes(app, deps);
-  app.all("/v2/*", hidden({ ...writeConfig, readsReplica: true }), ({ method }) => {
+  app.all("/v2/*", hidden({ basicAuth: true, readsReplica: true }), ({ method }) => {
     throw new ApiProblem("not-found", `the registry API has no such route for ${method}`);
   });
 }

@@ -1,12 +1,12 @@
 /** Routes that create a version from a file, in one request or in several. */
-import { hash, randomUUID } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
 import { rawBody } from "../../../http/request.ts";
 import type { BlobRef } from "../content.ts";
-import { imageManifestType, mediaTypePattern, parseManifest, titleAnnotation } from "../input/manifest.ts";
+import { createFileManifest } from "../file-manifest.ts";
+import { imageManifestType, mediaTypePattern, parseManifest } from "../input/manifest.ts";
 import { algorithmOf } from "../input/names.ts";
 import { artifactProblem } from "../problems.ts";
 import type { Upload } from "../uploads.ts";
@@ -36,13 +36,6 @@ const versionResponses = { 201: versionResponse, ...problemResponses(400, 403, 4
 const anyContent = "The body is the content, of any type.";
 
 const contentConfig = { ...transferConfig, documented: rawBody };
-
-const emptyConfig = Buffer.from("{}");
-const emptyDescriptor = {
-  mediaType: "application/vnd.oci.empty.v1+json",
-  digest: `sha256:${hash("sha256", emptyConfig)}`,
-  size: emptyConfig.length,
-};
 
 export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
@@ -102,7 +95,7 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   app.get(
     url,
     {
-      config: { ...writeConfig, permission: "data:write" },
+      config: writeConfig,
       schema: {
         tags,
         summary: "Get the offset of an upload",
@@ -190,9 +183,8 @@ function requireOffset({ headers }: FastifyRequest, { size }: Upload): void {
   throw artifactProblem("upload-conflict", detail, { members: { offset: size } });
 }
 
-/** A file is stored as the manifest that `oras push` would create for it. */
 async function createVersion(
-  { uploads, catalog, now }: RouteDeps,
+  deps: RouteDeps,
   request: FastifyRequest,
   reply: FastifyReply,
   { name, blob, tag, filename }: z.output<typeof fileQuery> & { name: string; blob: BlobRef },
@@ -202,21 +194,8 @@ async function createVersion(
   const mediaType =
     mediaTypePattern.test(given) && !given.endsWith("form-urlencoded") ? given : "application/octet-stream";
   const title = filename ?? name.slice(name.lastIndexOf("/") + 1);
-  const document = {
-    schemaVersion: 2,
-    mediaType: imageManifestType,
-    artifactType: "application/vnd.quorumkit.file.v1",
-    config: emptyDescriptor,
-    layers: [{ mediaType, digest: blob.digest, size: blob.size, annotations: { [titleAnnotation]: title } }],
-    // The ID makes each upload a version of its own, even if the content is the same.
-    annotations: {
-      "org.opencontainers.image.created": new Date(now()).toISOString(),
-      "dev.quorumkit.upload": randomUUID(),
-    },
-  };
-  const bytes = Buffer.from(JSON.stringify(document));
-  await uploads.uploadSmall(name, emptyConfig, emptyDescriptor.digest);
-  const pushed = await catalog.push(name, {
+  const bytes = await createFileManifest(deps, name, blob, { mediaType, title });
+  const pushed = await deps.catalog.push(name, {
     bytes,
     manifest: parseManifest(bytes, imageManifestType),
     digest: undefined,
