@@ -31,16 +31,24 @@ test("every declared option deletes data in one direction only", () => {
     const system = workloads.find(({ name }) => name === path[0])?.system.name ?? "coordinator";
     const { min, max } = rangeOf(schema) ?? {};
     const bounds = typeOf(schema) === "duration" ? [max, min] : [max, min].map(Number);
-    const [keeping, deleting] = when === "enabled" ? [false, true] : bounds;
+    const [keeping, deleting] = {
+      enabled: [false, true],
+      lowered: bounds,
+      changed: [undefined, details.example],
+      reduced: [details.example, undefined],
+    }[when];
     assert.deepEqual(change(system, option, keeping, deleting), [`${option} is ${when}, which deletes ${what}.`]);
     assert.deepEqual(change(system, option, deleting, keeping), [], option);
   }
 });
 
 test("compares the effective values", () => {
+  const rule = (keep_last: number) => ({ repositories: ["*"], tags: ["*"], keep_last });
   const cases: [string, string, unknown, unknown, number][] = [
     ["maif", "artifacts.retention.keep_versions", undefined, 1_000, 1],
     ["maif", "artifacts.retention.keep_versions", 1, undefined, 0],
+    ["maif", "artifacts.retention.tags", [rule(1), rule(5)], [rule(1)], 1],
+    ["maif", "artifacts.retention.tags", [rule(1), rule(5)], [rule(5), rule(1)], 0],
     ["grape", "artifacts.retention.keep_versions", undefined, 1, 0],
     ["grape", "vectors.replication_factor", undefined, 3, 0],
     ["grape", "vectors.replication_factor", undefined, 2, 1],
@@ -116,8 +124,11 @@ test("every option that reads like a retention limit declares deletesData, or is
     .filter(({ path, details }) => retentionWords.test(`${wirePath(path).replaceAll("_", " ")} ${details.description}`))
     .map(({ path }) => wirePath(path));
   const exempt = Object.values(exemptions).flat();
+  const lists = options.flatMap(({ path, details }) => (details.deletesData ? [`${wirePath(path)}.[]`] : []));
   assert.deepEqual(
-    [...new Set(undeclared)].filter((option) => !exempt.includes(option)),
+    [...new Set(undeclared)].filter(
+      (option) => !exempt.includes(option) && !lists.some((list) => option.startsWith(list)),
+    ),
     [],
   );
 });

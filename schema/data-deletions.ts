@@ -19,9 +19,21 @@ export function listDataDeletions(before: NodeConfig, after: NodeConfig): string
   return declarations.flatMap(({ path, when, what }) => {
     const isUnused = workloads.some(({ name, system }) => name === path[0] && system.name !== after.system);
     if (isUnused || valueAt(before, path) === valueAt(after, path)) return [];
-    const deletes = when === "enabled" ? valueAt(after, path) === true : getLimit(after, path) < getLimit(before, path);
+    const isReduced = (from: NodeConfig, to: NodeConfig): boolean =>
+      getRules(from, path).some((rule) => !getRules(to, path).includes(rule));
+    const deletes = {
+      enabled: () => valueAt(after, path) === true,
+      lowered: () => getLimit(after, path) < getLimit(before, path),
+      reduced: () => isReduced(before, after),
+      // A removed rule may have kept what the others delete.
+      changed: () => getRules(after, path).length > 0 && (isReduced(before, after) || isReduced(after, before)),
+    }[when]();
     return deletes ? [`${wirePath(path)} is ${when}, which deletes ${what}.`] : [];
   });
+}
+
+function getRules(config: NodeConfig, path: readonly string[]): string[] {
+  return ((valueAt(config, path) ?? []) as unknown[]).map((rule) => JSON.stringify(rule));
 }
 
 function getLimit(config: NodeConfig, path: readonly string[]): number {

@@ -1414,6 +1414,8 @@ export interface ArtifactsArgs {
   cacheSize?: Input<string>;
   /** Repositories that clients may read without a credential if authentication is enabled. Default: []. Apply mode: hot. Since 0.1.0. */
   publicRepositories?: Input<Input<string>[]>;
+  /** Tags that cannot be moved or deleted, and that never expire. Deletes data if reduced: the formerly immutable tags that `retention.tags` does not keep. Apply mode: hot. Since 0.1.0. */
+  immutableTags?: Input<Input<ArtifactsImmutableTagsItemArgs>[]>;
   /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Apply mode: hot. Since 0.1.0. */
   externalUrl?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
@@ -1422,6 +1424,16 @@ export interface ArtifactsArgs {
   placement?: Input<ArtifactsPlacementArgs>;
   failureDetection?: Input<ArtifactsFailureDetectionArgs>;
   repair?: Input<ArtifactsRepairArgs>;
+}
+
+/** Tags that cannot be moved or deleted, and that never expire. */
+export interface ArtifactsImmutableTagsItemArgs {
+  /** The repositories that the rule applies to: names, or prefixes followed by `*`. Apply mode: hot. Since 0.1.0. */
+  repositories: Input<Input<string>[]>;
+  /** The tags that the rule applies to. `*` matches any characters. Apply mode: hot. Since 0.1.0. */
+  tags: Input<Input<string>[]>;
+  /** Tags that the rule does not apply to, although they match `tags`. Apply mode: hot. Since 0.1.0. */
+  except?: Input<Input<string>[]>;
 }
 
 /** Where the blocks of artifacts are stored. */
@@ -1453,12 +1465,30 @@ export interface ArtifactsStorageS3Args {
   secretAccessKey?: Input<string>;
 }
 
-/** The default policy of repositories. It deletes untagged versions that exceed either limit. Without limits, nothing expires. */
+/** Which tags and untagged versions expire. `keep_versions` and `max_age` are the default for repositories without a policy of their own, and a version expires if it exceeds either. By default, nothing expires. */
 export interface ArtifactsRetentionArgs {
   /** Number of newest versions to keep in each repository. Deletes data if lowered: older untagged versions. Range: 1 to 1000000. Unit: versions. Apply mode: hot. Since 0.1.0. */
   keepVersions?: Input<number>;
   /** Age at which an untagged version is deleted. Deletes data if lowered: older untagged versions. Range: 1s to 36500d. Apply mode: hot. Since 0.1.0. */
   maxAge?: Input<string>;
+  /** Rules by which tags expire. A version is deleted when its last tag expires. Deletes data if changed: the tags that the rules do not keep, and their versions. Apply mode: hot. Since 0.1.0. */
+  tags?: Input<Input<ArtifactsRetentionTagsItemArgs>[]>;
+}
+
+/** A tag that matches a rule expires, unless a `keep_` option of any matching rule keeps it. */
+export interface ArtifactsRetentionTagsItemArgs {
+  /** The repositories that the rule applies to: names, or prefixes followed by `*`. Apply mode: hot. Since 0.1.0. */
+  repositories: Input<Input<string>[]>;
+  /** The tags that the rule applies to. `*` matches any characters. Apply mode: hot. Since 0.1.0. */
+  tags: Input<Input<string>[]>;
+  /** Tags that the rule does not apply to, although they match `tags`. Apply mode: hot. Since 0.1.0. */
+  except?: Input<Input<string>[]>;
+  /** Keeps this number of the most recently pushed matching tags in each repository. Range: 1 to 1000000. Unit: tags. Apply mode: hot. Since 0.1.0. */
+  keepLast?: Input<number>;
+  /** Keeps the tags that were pushed or moved within this time. Range: 1s to 36500d. Apply mode: hot. Since 0.1.0. */
+  keepPushedWithin?: Input<string>;
+  /** Keeps the tags whose manifest was pulled or pushed within this time. Range: 1s to 36500d. Apply mode: hot. Since 0.1.0. */
+  keepPulledWithin?: Input<string>;
 }
 
 /** Applies retention and deletes unreferenced blobs, while serving. */
@@ -1467,7 +1497,7 @@ export interface ArtifactsGarbageCollectionArgs {
   enabled?: Input<boolean>;
   /** Time between two garbage collection runs. Default: "10m". Range: 1s to 7d. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push. Deletes data if lowered: unreferenced blobs sooner. Default: "12h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
+  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push. Deletes data if lowered: unreferenced blobs sooner. Default: "12h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
   gracePeriod?: Input<string>;
   /** How long an upload may receive no data before it is discarded. Deletes data if lowered: paused uploads sooner. Default: "24h". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
   uploadTtl?: Input<string>;

@@ -62,9 +62,10 @@ export interface OptionDetails extends Details {
   apply: Apply;
   /**
    * The change of value that deletes stored data, which previews report. `lowered` applies to a number or duration; one that
-   * is unset and has no implicit value is unlimited. `what` is a noun phrase, such as `older backups`.
+   * is unset and has no implicit value is unlimited. `changed` applies to a list of rules that delete, and `reduced`
+   * to a list of rules that protect. `what` is a noun phrase, such as `older backups`.
    */
-  deletesData?: { when: "lowered" | "enabled"; what: string };
+  deletesData?: { when: "lowered" | "enabled" | "changed" | "reduced"; what: string };
   /** The value must never be displayed: logs, previews, the status page and errors print `(hidden)`. */
   secret?: boolean;
   /** The value is used only by validation rules. */

@@ -102,16 +102,15 @@ export const bucketName = () =>
   );
 
 /** Names of artifact repositories. A trailing `*` matches any rest, including slashes. */
-export const repositoryPatterns = () =>
+export const repositoryPatterns = () => z.array(repositoryPattern()).max(256).default([]);
+
+export const requiredRepositoryPatterns = () => z.array(repositoryPattern()).min(1).max(256);
+
+const repositoryPattern = () =>
   z
-    .array(
-      z
-        .string()
-        .max(255)
-        .regex(/^(?:\*|[a-z0-9][a-z0-9._/-]*\*?)$/, "a repository name in lower case, or a prefix followed by *"),
-    )
-    .max(256)
-    .default([]);
+    .string()
+    .max(255)
+    .regex(/^(?:\*|[a-z0-9][a-z0-9._/-]*\*?)$/, "a repository name in lower case, or a prefix followed by *");
 
 export const lowerCaseName = () =>
   matching(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -");

@@ -127,7 +127,7 @@ function capacityRow({ metrics: { artifacts }, select: { nodes, selected }, aler
       }),
       timeSeries("Garbage collected", {
         width: 6,
-        description: "Storage that each node releases per second.",
+        description: "Storage that each node frees per second.",
         unit: units.bytesPerSecond,
         queries: [maxBy(rate(selected(artifacts.collectedBytes)), "instance")],
       }),

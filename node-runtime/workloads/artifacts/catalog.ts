@@ -5,11 +5,24 @@ import type { Operation } from "../../store/store.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import type { ParsedManifest, Reference } from "./input/manifest.ts";
-import { algorithmOf } from "./input/names.ts";
-import { decode, keys, type ManifestRecord, put, read, type Reader, remove, removeAll } from "./layout.ts";
+import { algorithmOf, matchesAny } from "./input/names.ts";
+import {
+  decode,
+  keys,
+  type ManifestRecord,
+  put,
+  read,
+  readAll,
+  type Reader,
+  remove,
+  removeAll,
+  scan,
+} from "./layout.ts";
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
+import { isAttachment, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
+import type { Commit } from "./transactions.ts";
 import type { Uploads } from "./uploads.ts";
 
 interface CatalogDeps extends ArtifactContext {
@@ -41,6 +54,32 @@ const concurrentReads = 32;
 export async function findNewestVersion(store: Reader, name: string): Promise<VersionRecord | undefined> {
   const [entry] = (await store.range({ prefix: keys.version(name), order: "descending", limit: 1 })).entries;
   return entry && decode<VersionRecord>(entry).value;
+}
+
+/**
+ * Lets garbage collection take the manifests that were pushed only for this one: its children, referrers and attachments,
+ * unless they are versions. Call it before the manifest is deleted. Marking them early is harmless.
+ */
+export async function orphanDependents(
+  store: Reader,
+  commit: Commit,
+  name: string,
+  digest: string,
+  { references }: ManifestRecord,
+): Promise<void> {
+  const referrers = await readAll(store, keys.referrer(name, digest));
+  const attachments = [...(await readAll(store, keys.tag(name, `${digest.replace(":", "-")}.`))).values()];
+  const attached = attachments.filter(isAttachment).map((tag) => tag.digest);
+  for (const dependent of [...references, ...referrers.keys(), ...attached]) {
+    const operations = await orphan(store, name, dependent);
+    if (operations.length > 0) await commit(operations);
+  }
+}
+
+async function orphan(store: Reader, name: string, digest: string): Promise<Operation[]> {
+  const record = (await read(store, keys.manifest(name, digest)))?.value;
+  if (record === undefined || record.version !== undefined || record.orphaned === true) return [];
+  return [put(keys.manifest(name, digest), { ...record, orphaned: true })];
 }
 
 /** Deletes a manifest and its version. The caller deletes its tags, and has checked that nothing refers to it. */
@@ -86,7 +125,8 @@ export class Catalog {
       throw artifactProblem("invalid-digest", `the manifest has the digest ${digest}, not ${push.digest}`);
     }
     // Checked twice, so that a rejected manifest is not stored.
-    await Promise.all([this.check(name, condition), this.#requireAll(name, manifest.references)]);
+    const checkTags = (): Promise<void> => this.#checkMove(name, tags, digest, condition);
+    await Promise.all([checkTags(), this.#requireAll(name, manifest.references)]);
     await uploads.copyInherited(
       name,
       manifest.references.map((reference) => reference.digest),
@@ -96,7 +136,7 @@ export class Catalog {
     const stored = await locks.update(name, async (commit) => {
       const [existing] = await Promise.all([
         read(store, keys.manifest(name, digest)),
-        this.check(name, condition),
+        checkTags(),
         this.#requireAll(name, [...manifest.references, { ...blob, kind: "blob" }]),
       ]);
       const record = { ...(existing?.value ?? toRecord(manifest, blob)), orphaned: undefined };
@@ -113,13 +153,15 @@ export class Catalog {
 
   /** @throws ApiProblem, StoreError */
   setTag(name: string, version: number, condition: Condition & { tag: string }): Promise<TagRecord> {
-    const { store, locks } = this.#deps;
+    const { store, locks, now } = this.#deps;
     return locks.update(name, async (commit) => {
-      const target = await read(store, keys.version(name, version));
-      if (target === undefined) throw manifestNotFound(name, `version ${version}`);
-      await this.check(name, condition);
-      const record = { digest: target.value.digest, version };
-      await commit([put(keys.tag(name, condition.tag), record)]);
+      const digest = (await read(store, keys.version(name, version)))?.value.digest;
+      const manifest = digest === undefined ? undefined : await read(store, keys.manifest(name, digest));
+      if (digest === undefined || manifest === undefined) throw manifestNotFound(name, `version ${version}`);
+      await this.#checkMove(name, [condition.tag], digest, condition);
+      const record = { digest, version, taggedAt: now() };
+      const revived = manifest.value.orphaned ? [put(manifest.key, { ...manifest.value, orphaned: undefined })] : [];
+      await commit([put(keys.tag(name, condition.tag), record), ...revived]);
       return record;
     });
   }
@@ -130,6 +172,7 @@ export class Catalog {
     const key = keys.tag(name, condition.tag);
     return locks.update(name, async (commit) => {
       if ((await store.get(key)) === null) throw manifestNotFound(name, `tag ${condition.tag}`);
+      this.#requireMutable(name, condition.tag);
       await this.check(name, condition);
       await commit([remove(key)]);
     });
@@ -145,16 +188,13 @@ export class Catalog {
       const manifest = (await read(store, keys.manifest(name, digest)))?.value;
       if (manifest === undefined) throw manifestNotFound(name, `manifest ${digest}`);
       await this.#requireUnreferenced(name, digest);
-      // Children without a version of their own were pushed only for this index. Marking them early is harmless.
-      for (const child of manifest.references) {
-        const record = (await read(store, keys.manifest(name, child)))?.value;
-        if (record === undefined || record.version !== undefined || record.orphaned === true) continue;
-        await commit([put(keys.manifest(name, child), { ...record, orphaned: true })]);
-      }
-      const findTags = await reverseIndex.open(store, keys.tag(name));
-      const removals = (await findTags(digest)).map((tag) => remove(keys.tag(name, tag)));
+      const tags = await (await reverseIndex.open(store, keys.tag(name)))(digest);
+      for (const tag of tags) this.#requireMutable(name, tag);
+      await orphanDependents(store, commit, name, digest, manifest);
+      const removals = tags.map((tag) => remove(keys.tag(name, tag)));
       while (removals.length > maxTagsPerTransaction) await commit(removals.splice(0, maxTagsPerTransaction));
-      await commit([...removals, ...removeManifest(name, digest, manifest)]);
+      const tombstone = put(keys.tombstone(name, digest), { references: manifest.references });
+      await commit([...removals, ...removeManifest(name, digest, manifest), tombstone]);
     });
   }
 
@@ -176,11 +216,15 @@ export class Catalog {
    * @throws ApiProblem, StoreError
    */
   deleteRepository(name: string): Promise<void> {
-    const { store, locks } = this.#deps;
+    const { store, locks, settings } = this.#deps;
     return locks.update(name, async (commit) => {
       if ((await store.get(keys.repository(name))) === null) throw repositoryNotFound(name);
+      if (settings().immutableTags?.some(({ repositories }) => matchesAny(repositories, name)) === true) {
+        for await (const { suffix: tag } of scan(store, keys.tag(name))) this.#requireMutable(name, tag);
+      }
       const prefixes = [keys.tag(name), keys.version(name), keys.manifest(name), keys.referrer(name)];
-      await commit([remove(keys.repository(name)), ...prefixes.map(removeAll)]);
+      const tombstone = put(keys.tombstone(name, "*"), { references: [] });
+      await commit([remove(keys.repository(name)), ...prefixes.map(removeAll), tombstone]);
     });
   }
 
@@ -197,6 +241,27 @@ export class Catalog {
     });
   }
 
+  isImmutable(name: string, tag: string): boolean {
+    return this.#deps.settings().immutableTags?.some((rule) => selectsTag(rule, name, tag)) === true;
+  }
+
+  #requireMutable(name: string, tag: string): void {
+    if (!this.isImmutable(name, tag)) return;
+    const detail = `the tag ${name}:${tag} is immutable (artifacts.immutable_tags), so it cannot be moved or deleted`;
+    throw artifactProblem("immutable-tag", detail);
+  }
+
+  /** A request that is repeated finds its tag at the digest already, and succeeds whatever its condition (RFC 9110). */
+  async #checkMove(name: string, tags: readonly string[], digest: string, condition: Condition): Promise<void> {
+    const isConditional = (condition.ifMatch ?? condition.ifNoneMatch) !== undefined;
+    for (const tag of tags.filter((each) => isConditional || this.isImmutable(name, each))) {
+      const current = (await read(this.#deps.store, keys.tag(name, tag)))?.value.digest;
+      if (current === digest) continue;
+      await this.check(name, condition);
+      if (current !== undefined) this.#requireMutable(name, tag);
+    }
+  }
+
   /** Returns the operations that store a manifest, give it a version if it is tagged, and move the tags. */
   async #name(
     name: string,
@@ -206,16 +271,24 @@ export class Catalog {
   ): Promise<{ operations: Operation[]; version: number | undefined }> {
     const { store } = this.#deps;
     const repository = (await read(store, keys.repository(name)))?.value ?? { lastVersion: 0 };
-    const isNewVersion = record.version === undefined && tags.length > 0;
+    const isNewVersion = record.version === undefined && tags.some((tag) => subjectOfTag(tag) === undefined);
     const lastVersion = repository.lastVersion + Number(isNewVersion);
     const version = isNewVersion ? lastVersion : record.version;
     const operations = [
       put(keys.repository(name), { ...repository, lastVersion, updatedAt: createdAt }),
       put(keys.manifest(name, digest), { ...record, version }),
     ];
-    if (version === undefined) return { operations, version };
-    if (isNewVersion) operations.push(put(keys.version(name, version), { digest, version, createdAt, createdBy }));
-    for (const tag of new Set(tags)) operations.push(put(keys.tag(name, tag), { digest, version }));
+    if (isNewVersion) {
+      operations.push(put(keys.version(name, lastVersion), { digest, version: lastVersion, createdAt, createdBy }));
+    }
+    const [first = ""] = tags;
+    // To add a signature, cosign replaces the manifest with one that has another layer.
+    const replaced = subjectOfTag(first) === undefined ? undefined : await read(store, keys.tag(name, first));
+    if (replaced && replaced.value.digest !== digest)
+      operations.push(...(await orphan(store, name, replaced.value.digest)));
+    for (const tag of new Set(tags)) {
+      operations.push(put(keys.tag(name, tag), { digest, version: version ?? noVersion, taggedAt: createdAt }));
+    }
     return { operations, version };
   }
 

@@ -19,12 +19,14 @@ import { Replicas } from "./blocks/replicas.ts";
 import { Topology } from "./blocks/topology.ts";
 import { Catalog } from "./catalog.ts";
 import { Content } from "./content.ts";
+import { areAllNodesCurrent, protocolVersion } from "./context.ts";
 import { lockBlockDirectory } from "./directory-lock.ts";
 import { escapeName } from "./input/names.ts";
 import { keys } from "./layout.ts";
 import { Links } from "./links.ts";
 import { createManagedFiles } from "./maintenance/backup.ts";
 import { Collector } from "./maintenance/collector.ts";
+import { DownloadLeases } from "./maintenance/download-leases.ts";
 import { drainMember } from "./maintenance/drain.ts";
 import { Repairer } from "./maintenance/repairer.ts";
 import { Scrubber } from "./maintenance/scrubber.ts";
@@ -96,9 +98,13 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const links = new Links(base);
   const uploads = new Uploads({ ...base, links, admission: new Admission(base) });
   const parts = { ...base, links, uploads };
-  const [collector, sweeper] = [new Collector(parts), new Sweeper(base)];
+  const [sweeper, downloads] = [new Sweeper(base), new DownloadLeases(base)];
+  const collector = new Collector({ ...parts, sweeper, downloads });
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
-  const monitor = new Monitor({ ...base, cache, scrubber, checkBucket: bucket?.check.bind(bucket) }, context.metrics);
+  const monitor = new Monitor(
+    { ...base, cache, scrubber, sweeper, checkBucket: bucket?.check.bind(bucket) },
+    context.metrics,
+  );
   const stopping = new AbortController();
   const loops: Loop[] = [];
   let directoryLock: DirectoryLock | undefined;
@@ -141,6 +147,11 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       startLoop("identifying the cluster", async () => {
         if (bucket !== undefined && !context.outOfStep()) await ownership.ensureIdentity();
       });
+      startLoop("migrating artifacts", async (signal) => {
+        if (cluster.isLeader() && !context.outOfStep() && areAllNodesCurrent(context)) await collector.prepare(signal);
+      });
+      startLoop("recording pulls", () => links.recordDelayedPulls());
+      startLoop("recording downloads", () => downloads.renew());
       startLoop("garbage collection", collectIfDue);
       startLoop("deleting blocks", (signal) => sweeper.run(signal));
       if (cache !== undefined) startLoop("maintaining the cache", (signal) => cache.maintain(signal));
@@ -167,6 +178,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
         stopping: stopping.signal,
       });
     },
+    formatVersion: () => protocolVersion,
     rewriteUrl: escapeName,
     sharedBlockDirectory: files.root,
     managedFiles: createManagedFiles(context, storage),

@@ -22,10 +22,15 @@ export interface RepositoryRecord {
 
 export interface TagRecord {
   readonly digest: string;
+  /** `noVersion` for an attachment (`tags.ts`). */
   readonly version: number;
+  /** Earlier releases did not record it. */
+  readonly taggedAt?: number;
 }
 
-export interface VersionRecord extends TagRecord {
+export interface VersionRecord {
+  readonly digest: string;
+  readonly version: number;
   readonly createdAt: number;
   readonly createdBy: string | null;
 }
@@ -43,7 +48,7 @@ export interface ManifestRecord {
   readonly subject?: string | undefined;
   readonly file?: FileDescriptor | undefined;
   readonly version?: number | undefined;
-  /** An index that listed it was deleted, so it is kept only while something else refers to it. */
+  /** Its index or subject was deleted, or its last tag has expired, so it is kept only while something else refers to it. */
   readonly orphaned?: true | undefined;
 }
 
@@ -51,7 +56,7 @@ export interface ManifestRecord {
 export interface LinkRecord {
   readonly size: number;
   readonly class: DataClass;
-  /** When a client was last told that the blob exists. */
+  /** When a client was last told that the blob exists. For a manifest, that includes pulls. */
   readonly touchedAt: number;
 }
 
@@ -78,6 +83,7 @@ export interface GarbageRecord {
 
 /** Blocks that are to be deleted now. */
 export interface SweepRecord {
+  readonly size?: number | undefined;
   /** The members that have deleted their copies. */
   readonly doneBy: readonly string[];
 }
@@ -128,6 +134,10 @@ export const keys = {
   blockList: (id: string, offset?: number): string => `${content}blocks/${id}/${pad(offset)}`,
   upload: (id = ""): Key<UploadRecord> => `${content}uploads/${id}`,
   garbage: (id = ""): Key<GarbageRecord> => `${content}garbage/${id}`,
+  /** The references of a deleted manifest, for the clients that were given it. The digest `*` stands for a deleted repository. */
+  tombstone: (name: string, digest = ""): Key<{ readonly references: readonly string[] }> =>
+    `${content}tombstones/${name}@${digest}`,
+  tombstones: `${content}tombstones/`,
   lock: (stripe: number): string => `${content}locks/${stripe}`,
   signingKey: `${content}signing-key` as Key<string>,
   /** Identifies a restored cluster and its standby regions as a user of the bucket (`ownership.ts`). */
@@ -145,6 +155,11 @@ export const keys = {
   /** The `Topology.membership` for which this member has all of its blocks. */
   settled: (nodeId: string): Key<string> => `${local}settled/${nodeId}`,
   scrub: (nodeId: string): Key<ScrubRecord> => `${local}scrub/${nodeId}`,
+  /** The blobs that a node has been sending for a while. */
+  downloads: (nodeId = ""): Key<{ readonly ids: readonly string[]; readonly until: number }> =>
+    `${local}downloads/${nodeId}`,
+  /** Pulls before this time may be unknown: earlier releases did not record them, and a restore loses the latest. */
+  pullsSince: `${local}pulls-since` as Key<number>,
   collectedAt: `${local}collected` as Key<number>,
   usage: `${local}usage` as Key<Readonly<Record<string, number>>>,
 };
@@ -206,6 +221,6 @@ export function unchanged(key: string, found: { revision: number } | undefined):
 }
 
 /** Forgets the blocks of an upload or blob, and schedules their deletion. */
-export function discardBlocks(id: string): Operation[] {
-  return [removeAll(keys.blockList(id)), put(keys.sweep(id), { doneBy: [] })];
+export function discardBlocks(id: string, size?: number): Operation[] {
+  return [removeAll(keys.blockList(id)), put(keys.sweep(id), { size, doneBy: [] })];
 }

@@ -1,5 +1,8 @@
 /** Links make a blob readable in a repository. A blob counts its links, and becomes garbage with the last one. */
+import { LRUCache } from "lru-cache";
+import { StoreError } from "../../store/errors.ts";
 import type { Compare, Operation } from "../../store/store.ts";
+import { ApiProblem } from "../../http/problem.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import { type DataClass, keys, type LinkRecord, put, read, remove, type Stored, unchanged } from "./layout.ts";
@@ -10,15 +13,69 @@ const renewalShare = 0.25;
 
 export class Links {
   readonly #deps: ArtifactContext;
+  /** The `touchedAt` of recently pulled manifests, by the key of their link. It saves a read for most pulls. */
+  readonly #pulledAt = new LRUCache<string, number>({ max: 10_000 });
+  /** The pulls that were served while the store took no writes. */
+  readonly #unrecorded = new LRUCache<string, [name: string, digest: string]>({ max: 10_000 });
 
   constructor(deps: ArtifactContext) {
     this.#deps = deps;
   }
 
   /** Whether a client may still rely on having been told that the blob exists. */
-  isProtected({ touchedAt }: LinkRecord): boolean {
+  isProtected(link: LinkRecord): boolean {
     const { settings, now } = this.#deps;
-    return now() - touchedAt < (1 + renewalShare) * settings().collection.gracePeriod;
+    return now() - this.getLatestUse(link) < settings().collection.gracePeriod;
+  }
+
+  /** Returns the latest time at which a client can have used the link. */
+  getLatestUse({ touchedAt }: Pick<LinkRecord, "touchedAt">): number {
+    return touchedAt + renewalShare * this.#deps.settings().collection.gracePeriod;
+  }
+
+  /**
+   * Protects a manifest's content for the grace period. If the store takes no writes, the pull is recorded later.
+   * @returns false if the manifest has just been deleted
+   */
+  async recordPull(view: { readonly isStale: boolean }, name: string, digest: string): Promise<boolean> {
+    const key = keys.link(name, digest);
+    if (this.#deps.now() < this.getLatestUse({ touchedAt: this.#pulledAt.get(key) ?? -Infinity })) return true;
+    try {
+      if (!view.isStale && !this.#unrecorded.has(key) && !this.#deps.outOfStep()) {
+        return await this.#writePull(name, digest);
+      }
+    } catch (error) {
+      if (!(error instanceof StoreError || error instanceof ApiProblem)) throw error;
+    }
+    this.#unrecorded.set(key, [name, digest]);
+    return true;
+  }
+
+  /** @throws ApiProblem, StoreError */
+  async recordDelayedPulls(): Promise<void> {
+    if (this.#deps.outOfStep()) return;
+    for (const [key, pull] of Array.from(this.#unrecorded.entries())) {
+      await this.#writePull(...pull);
+      this.#unrecorded.delete(key);
+    }
+  }
+
+  #writePull(name: string, digest: string): Promise<boolean> {
+    const { store, now } = this.#deps;
+    return transact(store, async (commit) => {
+      const link = await read(store, keys.link(name, digest));
+      if (link === undefined) return false;
+      let { touchedAt } = link.value;
+      if (now() >= this.getLatestUse(link.value)) {
+        const manifest = await read(store, keys.manifest(name, digest));
+        if (manifest === undefined) return false;
+        touchedAt = now();
+        const compare = [unchanged(link.key, link), unchanged(manifest.key, manifest)];
+        await commit([put(link.key, { ...link.value, touchedAt })], compare);
+      }
+      this.#pulledAt.set(link.key, touchedAt);
+      return true;
+    });
   }
 
   /**
@@ -26,8 +83,8 @@ export class Links {
    * @returns false if it has just been removed
    */
   async renew(link: Stored<LinkRecord>): Promise<boolean> {
-    const { store, settings, now } = this.#deps;
-    if (now() - link.value.touchedAt < renewalShare * settings().collection.gracePeriod) return true;
+    const { store, now } = this.#deps;
+    if (now() < this.getLatestUse(link.value)) return true;
     const { succeeded } = await store.txn({
       compare: [unchanged(link.key, link)],
       then: [put(link.key, { ...link.value, touchedAt: now() })],

@@ -3,7 +3,8 @@ import { compareKeys, getPrefixEnd } from "../../store/keys.ts";
 import { type Page, pagesBetween } from "../../store/pages.ts";
 import { findNewestVersion } from "./catalog.ts";
 import { decode, type Key, keys, type ManifestRecord, read, type Reader, type VersionRecord } from "./layout.ts";
-import { manifestNotFound, repositoryNotFound } from "./problems.ts";
+import { artifactProblem, manifestNotFound, repositoryNotFound } from "./problems.ts";
+import { isAttachment } from "./tags.ts";
 
 export interface Listing<Value> {
   /** By the rest of their keys. */
@@ -83,7 +84,11 @@ export async function findVersion(
   name: string,
   { tag, version }: Selector,
 ): Promise<{ version: VersionRecord; manifest: ManifestRecord }> {
-  const number = tag === undefined ? version : ((await read(store, keys.tag(name, tag)))?.value.version ?? 0);
+  const target = tag === undefined ? undefined : (await read(store, keys.tag(name, tag)))?.value;
+  if (target !== undefined && isAttachment(target)) {
+    throw artifactProblem("not-a-file", `${tag} is a signature or attestation; pull it with a registry client`);
+  }
+  const number = tag === undefined ? version : (target?.version ?? 0);
   const found =
     number === undefined
       ? await findNewestVersion(store, name)

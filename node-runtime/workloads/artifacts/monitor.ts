@@ -9,10 +9,12 @@ import type { ArtifactContext } from "./context.ts";
 import type { BlockCache } from "./blocks/cache.ts";
 import { type DataClass, type Key, keys, put, read, readAll, type Reader, scan } from "./layout.ts";
 import type { Scrubber } from "./maintenance/scrubber.ts";
+import type { Sweeper } from "./maintenance/sweeper.ts";
 
 interface MonitorDeps extends ArtifactContext {
   readonly cache: BlockCache | undefined;
   readonly scrubber: Scrubber | undefined;
+  readonly sweeper: Sweeper;
   /** @throws if the bucket is unavailable. Undefined with the backend filesystem. */
   readonly checkBucket: (() => Promise<void>) | undefined;
 }
@@ -165,12 +167,13 @@ export class Monitor {
       }
       return sum;
     };
+    const undeleted = [...this.#deps.sweeper.failures.values()].reduce((sum, { size }) => sum + size, 0);
     const blobs = await total(keys.blobs);
     return {
       repositories: (await total(keys.repository())).count,
       blobs: blobs.count,
       stored_bytes: blobs.bytes,
-      garbage_bytes: (await total(keys.garbage())).bytes,
+      garbage_bytes: (await total(keys.garbage())).bytes + undeleted,
       uploads: (await total(keys.upload())).count,
     };
   }

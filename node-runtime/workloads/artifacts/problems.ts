@@ -15,6 +15,7 @@ export const problemCodes = {
   "upload-not-found": { status: 404, title: "The upload does not exist" },
   "upload-conflict": { status: 409, title: "The upload is at a different offset" },
   "still-referenced": { status: 409, title: "A manifest refers to the content" },
+  "immutable-tag": { status: 409, title: "The tag cannot be moved or deleted" },
   "not-a-file": { status: 409, title: "The version is not a single file" },
   "block-gone": { status: 410, title: "This region does not have the block" },
   "range-not-satisfiable": { status: 416, title: "The range is outside the content" },

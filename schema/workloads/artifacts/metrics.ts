@@ -48,7 +48,10 @@ export const artifactMetrics = {
     "artifact_garbage_collection_overdue_seconds",
     "Time since the next garbage collection in the cluster was due to finish; 0 if it is not due or disabled.",
   ),
-  collectedBytes: counter("artifact_garbage_collected_bytes_total", "Content whose storage this node has released."),
+  collectedBytes: counter(
+    "artifact_garbage_collected_bytes_total",
+    "Blocks that this node has deleted from its disk or the bucket.",
+  ),
   cacheBytes: gauge("artifact_cache_bytes", "Disk space used by this node's block cache."),
   cacheLimit: gauge("artifact_cache_limit_bytes", "The value of artifacts.cache_size; 0 on a node without a cache."),
   diskFree: gauge(

@@ -6,6 +6,7 @@ import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, bucketName, dnsLabel, repositoryPatterns } from "../../kit/string-formats.ts";
 import { matching } from "../../kit/matching.ts";
+import { immutableTags, tagRetention } from "./tag-options.ts";
 
 const placementOption = (description: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
@@ -172,7 +173,7 @@ const garbageCollection = section(
     }),
     gracePeriod: option(duration({ min: "1s", max: "30d" }).default("12h"), {
       description:
-        "How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD. It must exceed the slowest push.",
+        "How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push.",
       apply: "hot",
       deletesData: { when: "lowered", what: "unreferenced blobs sooner" },
     }),
@@ -188,7 +189,7 @@ const retention = section(
   {
     title: "Retention",
     description:
-      "The default policy of repositories. It deletes untagged versions that exceed either limit. Without limits, nothing expires.",
+      "Which tags and untagged versions expire. `keep_versions` and `max_age` are the default for repositories without a policy of their own, and a version expires if it exceeds either. By default, nothing expires.",
   },
   {
     keepVersions: option(z.int().min(1).max(1_000_000).optional(), {
@@ -203,6 +204,12 @@ const retention = section(
       apply: "hot",
       deletesData: { when: "lowered", what: "older untagged versions" },
       example: "90d",
+    }),
+    tags: option(z.array(tagRetention).max(100).optional(), {
+      description: "Rules by which tags expire. A version is deleted when its last tag expires.",
+      apply: "hot",
+      deletesData: { when: "changed", what: "the tags that the rules do not keep, and their versions" },
+      example: [{ repositories: ["team-a/*"], tags: ["pr-*"], keep_last: 10 }],
     }),
   },
 );
@@ -247,6 +254,12 @@ export const artifacts = section(
       description: "Repositories that clients may read without a credential if authentication is enabled.",
       apply: "hot",
       example: ["library/*"],
+    }),
+    immutableTags: option(z.array(immutableTags).max(100).optional(), {
+      description: "Tags that cannot be moved or deleted, and that never expire.",
+      apply: "hot",
+      deletesData: { when: "reduced", what: "the formerly immutable tags that `retention.tags` does not keep" },
+      example: [{ repositories: ["*"], tags: ["v*"] }],
     }),
     externalUrl: option(httpUrl().optional(), {
       description:

@@ -1,9 +1,11 @@
 /** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
-import { type Rule, violationIf } from "../../rules/rule.ts";
+import { checkEach, type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
+import { hasKeepOption } from "./tag-options.ts";
 
+const exampleTags = { repositories: ["*"], tags: ["pr-*"] };
 const placementOptions = ["sensitiveData", "publicData", "cachedData", "complianceData"] as const;
 
 /** `nearest_cluster` is always true, because a region reads only its own copies. */
@@ -122,9 +124,42 @@ export const rules: readonly Rule<SharedConfig>[] = [
       ),
     counterexample: { artifacts: { placement: { sensitive_data: "on_premises" } } },
   },
+  {
+    id: "tag-retention-keeps-something",
+    severity: "error",
+    description: "A tag retention rule needs keep_last, keep_pushed_within or keep_pulled_within.",
+    reads: ["artifacts.retention.tags"],
+    check: ({ artifacts: { retention } }) =>
+      checkEach("artifacts.retention.tags", retention.tags ?? [], (rule) =>
+        violationIf(!hasKeepOption(rule), {
+          path: "keepLast",
+          message: "the rule keeps nothing, so every matching tag would be deleted as soon as it is pushed",
+          want: "keep_last, keep_pushed_within or keep_pulled_within",
+        }),
+      ),
+    counterexample: { artifacts: { retention: { tags: [exampleTags] } } },
+  },
 ];
 
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
+  {
+    id: "pull-retention-needs-one-cluster",
+    severity: "error",
+    description: "Tags cannot expire by their last pull in mode standby, because standby regions do not record pulls.",
+    reads: ["regions.mode", "artifacts.retention.tags"],
+    check: ({ regions, artifacts: { retention } }) =>
+      checkEach("artifacts.retention.tags", retention.tags ?? [], ({ keepPulledWithin }) =>
+        violationIf(regions.mode === "standby" && keepPulledWithin !== undefined, {
+          path: "keepPulledWithin",
+          message: "standby regions do not record pulls, so a tag that is in use there would expire",
+          want: "keep_last or keep_pushed_within",
+        }),
+      ),
+    counterexample: {
+      regions: { mode: "standby" },
+      artifacts: { retention: { tags: [{ ...exampleTags, keep_pulled_within: "30d" }] } },
+    },
+  },
   {
     id: "placement-needs-regions-and-disks",
     severity: "warning",

@@ -45,9 +45,23 @@ export function algorithmOf(digest: string | undefined): Algorithm {
   return digest?.startsWith("sha512:") === true ? "sha512" : "sha256";
 }
 
-/** @param patterns names, or prefixes followed by `*` */
+/** @param patterns in which `*` matches any characters */
 export function matchesAny(patterns: readonly string[], name: string): boolean {
-  return patterns.some((pattern) => (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern));
+  return patterns.some((pattern) => matches(pattern, name));
+}
+
+/** A regular expression would backtrack. */
+function matches(pattern: string, name: string): boolean {
+  const [first = "", ...parts] = pattern.split("*");
+  const last = parts.pop();
+  if (last === undefined) return name === first;
+  let position = first.length;
+  for (const part of parts) {
+    const found = name.indexOf(part, position);
+    if (found === -1) return false;
+    position = found + part.length;
+  }
+  return name.startsWith(first) && name.slice(position).endsWith(last);
 }
 
 const registryPath = /^(\/v2\/)(.+)(\/(?:blobs\/uploads\/[^/]*|(?:blobs|manifests|referrers)\/[^/]+|tags\/list))$/;

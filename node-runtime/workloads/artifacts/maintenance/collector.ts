@@ -1,32 +1,43 @@
 /** Garbage collection. It changes only the store; `sweeper.ts` then deletes the blocks. */
-import * as z from "zod";
+import type { TagRule } from "@quorumkit/schema/internal/workloads/artifacts/tag-options.ts";
 import { Mutex } from "../../../common/mutex.ts";
+import { StoreError } from "../../../store/errors.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
-import type { Store } from "../../../store/store.ts";
-import type { ArtifactContext } from "../context.ts";
-import { removeManifest } from "../catalog.ts";
-import { discardBlocks, type GarbageRecord, type Key, keys, type LinkRecord, put, read, readAll } from "../layout.ts";
-import { remove, scan, type Stored, unchanged } from "../layout.ts";
+import type { Compare, Store } from "../../../store/store.ts";
+import { areAllNodesCurrent, type ArtifactContext } from "../context.ts";
+import { orphanDependents, removeManifest } from "../catalog.ts";
+import { discardBlocks, type GarbageRecord, type Key, keys, put, read, remove, scan, unchanged } from "../layout.ts";
 import type { Links } from "../links.ts";
 import { type Commit, ensureRandom } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
-import { findUnreachable } from "./reachability.ts";
+import { migrateAttachments } from "./attachment-migration.ts";
+import { type CollectionReport, createReport, describePlan } from "./collection-report.ts";
+import type { DownloadLeases } from "./download-leases.ts";
+import { type Plan, planCollection } from "./plan.ts";
+import type { Sweeper } from "./sweeper.ts";
 
 interface CollectorDeps extends ArtifactContext {
   readonly links: Links;
   readonly uploads: Uploads;
+  readonly sweeper: Sweeper;
+  readonly downloads: DownloadLeases;
 }
 
-export const collectionReport = z.object({
-  expired_uploads: z.int(),
-  deleted_manifests: z.int(),
-  unlinked_blobs: z.int(),
-  released_blobs: z.int(),
-  released_bytes: z.int(),
-  waiting_blobs: z.int().describe("Deleted blobs that the grace period or a restore point still holds"),
-  inherited_blobs: z.int().describe("Deleted blobs that stay because this cluster does not own the bucket"),
-});
-type CollectionReport = z.output<typeof collectionReport>;
+interface CollectionOptions {
+  readonly dryRun?: boolean | undefined;
+  /** Only this repository's tags, manifests and links are collected. */
+  readonly repository?: string | undefined;
+  /** They replace `artifacts.retention.tags`. */
+  readonly tagRules?: readonly TagRule[] | undefined;
+  /** Whether to wait until this node has deleted the released blocks. */
+  readonly sweeps?: boolean;
+}
+
+interface Run extends CollectionOptions {
+  readonly dryRun: boolean;
+  readonly signal: AbortSignal;
+  readonly report: CollectionReport;
+}
 
 /** A repository's lock is released after this many changes, so that pushes do not wait for long. */
 const changesPerLock = 200;
@@ -39,6 +50,7 @@ const inheritedWarning =
 export class Collector {
   readonly #deps: CollectorDeps;
   readonly #mutex = new Mutex();
+  #isPrepared = false;
 
   constructor(deps: CollectorDeps) {
     this.#deps = deps;
@@ -48,120 +60,133 @@ export class Collector {
    * Safe to run on several nodes at once.
    * @throws ApiProblem, StoreError
    */
-  run(signal: AbortSignal): Promise<CollectionReport> {
+  run(signal: AbortSignal, options: CollectionOptions = {}): Promise<CollectionReport> {
     return this.#mutex.runExclusive(async () => {
-      const { store, rawStore, outOfStep, log, now } = this.#deps;
-      const report: CollectionReport = {
-        expired_uploads: 0,
-        deleted_manifests: 0,
-        unlinked_blobs: 0,
-        released_blobs: 0,
-        released_bytes: 0,
-        waiting_blobs: 0,
-        inherited_blobs: 0,
-      };
+      const { store, rawStore, sweeper, outOfStep, log, now } = this.#deps;
+      const { dryRun = false, repository } = options;
+      const run: Run = { ...options, dryRun, signal, report: createReport(dryRun) };
+      const { report } = run;
+      const freedBefore = sweeper.freedBytes;
       // A standby region follows the primary's decisions, and a skewed clock must not end grace periods.
       if (!outOfStep()) {
-        await this.#expireUploads(report);
-        for await (const name of listLinkedRepositories(store)) {
-          // Most repositories have no garbage, and finding that out needs no lock.
-          const { steps } = await this.#plan(name, report);
-          while (steps.length > 0 && (await this.#collect(name, report))) signal.throwIfAborted();
-          signal.throwIfAborted();
+        await this.prepare(signal);
+        if (repository === undefined) await this.#expireUploads(run);
+        for (const name of repository === undefined ? await listRepositories(store) : [repository]) {
+          await this.#collectRepository(name, run);
         }
-        await this.#release(keys.garbage(), store, report, signal);
+        if (repository !== undefined) return report;
+        await this.#release(keys.garbage(), store, run);
       }
-      await this.#release(keys.localGarbage(), rawStore, report, signal);
-      await rawStore.txn({ then: [put(keys.collectedAt, now())] });
+      await this.#release(keys.localGarbage(), rawStore, run);
+      if (dryRun) return report;
+      if (report.failed_repositories.length === 0) await rawStore.txn({ then: [put(keys.collectedAt, now())] });
       if (report.inherited_blobs > 0) log.warn({ blobs: report.inherited_blobs }, inheritedWarning);
-      return report;
+      if (options.sweeps === true) await sweeper.run(signal, true);
+      return { ...report, freed_bytes: sweeper.freedBytes - freedBefore, failed_blobs: sweeper.failures.size };
     });
   }
 
-  async #expireUploads(report: CollectionReport): Promise<void> {
+  /**
+   * Brings the data of earlier releases up to date. It repeats that while some nodes still run one.
+   * @throws ApiProblem, StoreError
+   */
+  async prepare(signal: AbortSignal): Promise<void> {
+    if (this.#isPrepared) return;
+    const { store, now } = this.#deps;
+    const isFinal = areAllNodesCurrent(this.#deps);
+    const compare = isFinal ? [unchanged(keys.pullsSince, undefined)] : [];
+    await store.txn({ compare, then: [put(keys.pullsSince, now())] });
+    await migrateAttachments(this.#deps, signal);
+    this.#isPrepared = isFinal;
+  }
+
+  async #expireUploads({ report, dryRun }: Run): Promise<void> {
     const { store, uploads, settings, now } = this.#deps;
     const epoch = await ensureRandom(store, keys.epoch);
+    const isExpired = ({ touchedAt }: { touchedAt: number }): boolean =>
+      now() - touchedAt >= settings().collection.uploadTtl;
     for await (const upload of scan(store, keys.upload())) {
       const { key, suffix: id, value, revision } = upload;
-      let isExpired = false;
-      if (value.epoch !== epoch) {
+      if (value.epoch === epoch && !isExpired(value)) continue;
+      let isRemoved = true;
+      if (!dryRun && value.epoch !== epoch) {
         // It may have become a blob after the restore point, which newer backups then still need.
         const then = [remove(key), put(keys.garbage(id), { size: value.size, deletedAt: now() })];
-        isExpired = (await store.txn({ compare: [unchanged(key, upload)], then })).succeeded;
-      } else if (now() - value.touchedAt >= settings().collection.uploadTtl) {
-        isExpired = await uploads.discard({ id, revision });
-      }
-      report.expired_uploads += Number(isExpired);
+        isRemoved = (await store.txn({ compare: [unchanged(key, upload)], then })).succeeded;
+      } else if (!dryRun) isRemoved = await uploads.discard({ id, revision });
+      report.expired_uploads += Number(isRemoved);
     }
   }
 
-  /** @returns whether anything was changed, in which case there may be more */
-  async #collect(name: string, report: CollectionReport): Promise<boolean> {
-    return this.#deps.locks.update(name, async (commit) => {
-      const { steps, linkCount } = await this.#plan(name, report);
-      const limit = Math.max(changesPerLock, Math.ceil(linkCount / linksPerChange));
+  /** A repository that fails does not hold up the others. */
+  async #collectRepository(name: string, { report, signal, dryRun, tagRules }: Run): Promise<void> {
+    const { locks, settings, log } = this.#deps;
+    const plan = (): Promise<Plan> => planCollection(this.#deps, name, tagRules ?? settings().retention.tags ?? []);
+    const collectSome = async (commit: Commit): Promise<boolean> => {
+      const current = await plan();
+      const steps = this.#listSteps(name, current, report);
+      const limit = Math.max(changesPerLock, Math.ceil(current.storedLinks.size / linksPerChange));
       for (const step of steps.slice(0, limit)) await step(commit);
       return steps.length > limit;
-    });
+    };
+    try {
+      // Most repositories have no garbage, and finding that out needs no lock.
+      const first = await plan();
+      if (dryRun) describePlan(report, name, first);
+      const hasGarbage = !dryRun && this.#listSteps(name, first, report).length > 0;
+      if (hasGarbage) while (await locks.update(name, collectSome)) signal.throwIfAborted();
+    } catch (error) {
+      if (error instanceof StoreError || signal.aborted) throw error;
+      log.error({ err: error, repository: name }, "garbage collection failed for a repository");
+      report.failed_repositories.push(name);
+    }
+    signal.throwIfAborted();
   }
 
-  async #plan(
-    name: string,
-    report: CollectionReport,
-  ): Promise<{ steps: ((commit: Commit) => Promise<void>)[]; linkCount: number }> {
-    const { store, links, settings, now } = this.#deps;
-    const stored = new Map<string, Stored<LinkRecord>>();
-    for await (const link of scan(store, keys.link(name))) stored.set(link.suffix, link);
-    const [repository, manifests, versions, tags] = await Promise.all([
-      read(store, keys.repository(name)),
-      readAll(store, keys.manifest(name)),
-      readAll(store, keys.version(name)),
-      readAll(store, keys.tag(name)),
-    ]);
-    const unreachable = findUnreachable(
-      {
-        manifests,
-        versions: [...versions.values()],
-        tagged: new Set([...tags.values()].map(({ digest }) => digest)),
-        links: new Map([...stored].map(([digest, { value }]) => [digest, links.isProtected(value)])),
-        retention: repository?.value.retention ?? settings().retention,
-      },
-      now(),
-    );
-    const deleteManifest = (digest: string) => async (commit: Commit) => {
-      const manifest = manifests.get(digest);
-      if (manifest === undefined) return;
-      // A HEAD renews the link without the lock.
-      await commit(removeManifest(name, digest, manifest), [unchanged(keys.link(name, digest), stored.get(digest))]);
-      report.deleted_manifests += 1;
-    };
-    const unlink = (digest: string) => async (commit: Commit) => {
-      const link = stored.get(digest);
-      if (link === undefined) return;
-      await links.unlink(commit, digest, link);
-      report.unlinked_blobs += 1;
-    };
-    return {
-      steps: [...unreachable.manifests.map(deleteManifest), ...unreachable.links.map(unlink)],
-      linkCount: stored.size,
-    };
+  #listSteps(name: string, plan: Plan, report: CollectionReport): ((commit: Commit) => Promise<unknown>)[] {
+    const { store, links, log } = this.#deps;
+    // A pull renews the link without the lock.
+    const notPulled = (digest: string): Compare[] => [unchanged(keys.link(name, digest), plan.storedLinks.get(digest))];
+    return [
+      ...plan.expiredTags.map(({ tag, digest, isLast }) => async (commit: Commit) => {
+        const manifest = isLast ? await read(store, keys.manifest(name, digest)) : undefined;
+        const orphaned = manifest === undefined ? [] : [put(manifest.key, { ...manifest.value, orphaned: true })];
+        await commit([remove(keys.tag(name, tag)), ...orphaned], notPulled(digest));
+        log.info({ repository: name, tag, digest }, "a tag has expired");
+        report.expired_tags += 1;
+      }),
+      ...plan.manifests.map(({ digest, record, tags }) => async (commit: Commit) => {
+        await orphanDependents(store, commit, name, digest, record);
+        for (const tag of tags) {
+          await commit([remove(keys.tag(name, tag))], notPulled(digest));
+          report.expired_tags += 1;
+        }
+        await commit(removeManifest(name, digest, record), notPulled(digest));
+        report.deleted_manifests += 1;
+      }),
+      ...plan.tombstones.map((key) => (commit: Commit) => commit([remove(key)])),
+      ...plan.links.map((digest) => async (commit: Commit) => {
+        const link = plan.storedLinks.get(digest);
+        if (link === undefined) return;
+        await links.unlink(commit, digest, link);
+        report.unlinked_blobs += 1;
+      }),
+    ];
   }
 
   /** Schedules the deletion of the blocks that no download and no restore point can need. */
-  async #release(
-    prefix: Key<GarbageRecord>,
-    target: Store,
-    report: CollectionReport,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { rawStore, restorePoints, ownership, settings, metrics, now } = this.#deps;
+  async #release(prefix: Key<GarbageRecord>, target: Store, { report, signal, dryRun }: Run): Promise<void> {
+    const { rawStore, restorePoints, ownership, downloads, settings, now } = this.#deps;
     const { storage, collection } = settings();
     const { oldestBackup, newestBackup, oldestCheckpoint } = await restorePoints();
     // Backups have their own copy of files, but not of a bucket.
     const horizon = Math.min(oldestCheckpoint, storage.backend === "s3" ? oldestBackup : newestBackup);
+    // A download that began before this time has a lease by now.
+    const deletedBefore = now() - collection.gracePeriod;
+    const leased = await downloads.list();
     for await (const { key, suffix: id, value, revision } of scan(rawStore, prefix)) {
       signal.throwIfAborted();
-      if (revision > horizon || now() - value.deletedAt < collection.gracePeriod) {
+      if (revision > horizon || value.deletedAt > deletedBefore || leased.has(id)) {
         report.waiting_blobs += 1;
         continue;
       }
@@ -170,26 +195,27 @@ export class Collector {
         continue;
       }
       const isLocal = prefix === keys.localGarbage();
-      const { succeeded } = await target.txn({
-        compare: [{ key, target: "version", operator: ">", value: 0 }],
-        then: [remove(key), ...(isLocal ? [put(keys.sweep(id), { doneBy: [] })] : discardBlocks(id))],
-      });
-      if (!succeeded) continue;
+      const compare: Compare[] = [{ key, target: "version", operator: ">", value: 0 }];
+      const then = [remove(key), ...(isLocal ? [put(keys.sweep(id), { doneBy: [] })] : discardBlocks(id, value.size))];
+      if (!dryRun && !(await target.txn({ compare, then })).succeeded) continue;
       report.released_blobs += 1;
       report.released_bytes += value.size;
-      metrics.collectedBytes.inc(value.size);
     }
   }
 }
 
 /** Includes repositories that have been deleted or have no manifest yet. */
-async function* listLinkedRepositories(store: Store): AsyncGenerator<string, void> {
-  const end = getPrefixEnd(keys.links) ?? "";
-  for (let start: string = keys.links; ;) {
-    const [entry] = (await store.range({ start, end, limit: 1, keysOnly: true })).entries;
-    if (entry === undefined) return;
-    const name = entry.key.slice(keys.links.length, entry.key.indexOf("@"));
-    yield name;
-    start = getPrefixEnd(keys.link(name)) ?? end;
+async function listRepositories(store: Store): Promise<Set<string>> {
+  const names = new Set<string>();
+  for (const prefix of [keys.links, keys.tombstones]) {
+    const end = getPrefixEnd(prefix) ?? "";
+    for (let start: string = prefix; start !== end;) {
+      const [entry] = (await store.range({ start, end, limit: 1, keysOnly: true })).entries;
+      if (entry === undefined) break;
+      const name = entry.key.slice(prefix.length, entry.key.indexOf("@"));
+      names.add(name);
+      start = getPrefixEnd(`${prefix}${name}@`) ?? end;
+    }
   }
+  return names;
 }

@@ -6,46 +6,70 @@ export interface RepositoryState {
   readonly manifests: ReadonlyMap<string, Pick<ManifestRecord, "references" | "subject" | "orphaned">>;
   /** Oldest first. */
   readonly versions: readonly Pick<VersionRecord, "digest" | "createdAt">[];
-  /** The digests that tags point at. */
+  /** The digests that tags point at, except for the tags of attachments. */
   readonly tagged: ReadonlySet<string>;
-  /** The digest of each link, and whether it is within the grace period. */
+  readonly attachments: readonly { readonly digest: string; readonly subject: string }[];
+  /** The digest of each link, and whether a client may still rely on it. */
   readonly links: ReadonlyMap<string, boolean>;
   readonly retention: RetentionPolicy;
 }
 
+type Edges = (digest: string) => readonly string[];
+
 /** @returns the manifests to delete, each before those that it refers to, and the links to remove afterwards */
 export function findUnreachable(state: RepositoryState, now: number): { manifests: string[]; links: string[] } {
-  const { manifests, links } = state;
-  const referrers = Map.groupBy(manifests.keys(), (digest) => manifests.get(digest)?.subject);
-  const reached = new Set(findRoots(state, now));
-  // A set's iterator also visits the items that are added meanwhile.
-  for (const digest of reached) {
-    const manifest = manifests.get(digest);
-    if (manifest === undefined) continue;
-    for (const next of [...manifest.references, ...(referrers.get(digest) ?? [])]) reached.add(next);
-  }
+  const { manifests, attachments, links } = state;
+  const followers = Map.groupBy(
+    [...[...manifests].map(([digest, { subject }]) => ({ digest, subject })), ...attachments],
+    ({ subject }) => subject,
+  );
+  const references: Edges = (digest) => manifests.get(digest)?.references ?? [];
+  const dependents: Edges = (digest) =>
+    manifests.has(digest) ? [...references(digest), ...(followers.get(digest) ?? []).map((each) => each.digest)] : [];
+  const reached = traverse(findRoots(state, dependents, now), dependents);
   const unreachable = [...manifests.keys()].filter((digest) => !reached.has(digest));
-  return { manifests: parentsFirst(unreachable, state), links: [...links.keys()].filter((link) => !reached.has(link)) };
+  // A signature must outlast its subject, which a pull can still save. But a referrer can also list its subject.
+  const ordered = new Set(parentsFirst(unreachable, dependents));
+  const inCycles = unreachable.filter((digest) => !ordered.has(digest));
+  return {
+    manifests: [...ordered, ...parentsFirst(inCycles, references)],
+    links: [...links.keys()].filter((link) => !reached.has(link)),
+  };
 }
 
-function findRoots({ manifests, versions, tagged, links, retention }: RepositoryState, now: number): string[] {
+function traverse(roots: Iterable<string>, edges: Edges): Set<string> {
+  const reached = new Set(roots);
+  // A set's iterator also visits the items that are added meanwhile.
+  for (const digest of reached) for (const next of edges(digest)) reached.add(next);
+  return reached;
+}
+
+function findRoots(state: RepositoryState, dependents: Edges, now: number): string[] {
+  const { manifests, tagged, attachments, links, retention } = state;
   const { keepVersions, maxAge } = retention;
+  const isOrphaned = (digest: string): boolean => manifests.get(digest)?.orphaned === true;
+  const versions = state.versions.filter(({ digest }) => !isOrphaned(digest));
   const oldest = maxAge === undefined ? -Infinity : now - parseDuration(maxAge);
   const kept = versions.slice(-(keepVersions ?? versions.length)).filter(({ createdAt }) => createdAt >= oldest);
-  const hasPolicy = keepVersions !== undefined || maxAge !== undefined;
-  return [
+  const roots = [
     ...tagged,
     ...kept.map(({ digest }) => digest),
     ...[...links].flatMap(([digest, isProtected]) => (isProtected ? [digest] : [])),
-    ...(hasPolicy ? [] : [...manifests].flatMap(([digest, { orphaned }]) => (orphaned === true ? [] : [digest]))),
+    // cosign can keep signatures in a repository that never had their subject.
+    ...attachments.flatMap(({ digest, subject }) => (manifests.has(subject) || isOrphaned(digest) ? [] : [digest])),
   ];
+  if (keepVersions !== undefined || maxAge !== undefined) return roots;
+  const keptVersions = new Set(kept.map(({ digest }) => digest));
+  const abandoned = traverse([...manifests.keys()].filter(isOrphaned), (digest) =>
+    keptVersions.has(digest) ? [] : dependents(digest),
+  );
+  return [...roots, ...[...manifests.keys()].filter((digest) => !abandoned.has(digest))];
 }
 
-/** Digests cannot form a cycle. In this order, an interrupted run leaves no manifest without its children. */
-function parentsFirst(digests: readonly string[], { manifests }: RepositoryState): string[] {
+/** In this order, an interrupted run leaves no manifest without its children. It omits the digests in and after a cycle. */
+function parentsFirst(digests: readonly string[], edges: Edges): string[] {
   const parents = new Map(digests.map((digest) => [digest, 0]));
-  const childrenOf = (digest: string): string[] =>
-    manifests.get(digest)?.references.filter((child) => parents.has(child)) ?? [];
+  const childrenOf = (digest: string): string[] => edges(digest).filter((child) => parents.has(child));
   for (const child of digests.flatMap(childrenOf)) parents.set(child, (parents.get(child) ?? 0) + 1);
   const ordered = digests.filter((digest) => parents.get(digest) === 0);
   for (const digest of ordered) {

@@ -4,7 +4,6 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { scrubReport } from "../maintenance/scrubber.ts";
-import { collectionReport } from "../maintenance/collector.ts";
 import { idPattern, isIntact, isLive } from "../blocks/block.ts";
 import { blocksPath, collect } from "../blocks/peers.ts";
 import { recycle } from "../blocks/pool.ts";
@@ -16,23 +15,8 @@ const maxBlockBytes = 64 * 1024 * 1024;
 
 export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { collector, scrubber, stopping } = deps;
+  const { scrubber, stopping } = deps;
   const config = { access: "admin", untimed: true, anyRegion: true } as const;
-  app.post(
-    `${base}/-/garbage-collection`,
-    {
-      config,
-      schema: {
-        tags,
-        summary: "Collect garbage now",
-        response: { 200: collectionReport, ...problemResponses(401, 403, 503) },
-      },
-    },
-    async (request) => {
-      request.deletion = {};
-      return (request.deletion = { ...(await collector.run(stopping)) });
-    },
-  );
   app.post(
     `${base}/-/scrub`,
     {

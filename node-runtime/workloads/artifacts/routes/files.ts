@@ -118,7 +118,8 @@ async function sendFile(
 ): Promise<void> {
   const { digest, mediaType, filename } = file;
   const link = await read(view, keys.link(name, digest));
-  if (link === undefined) throw blobNotFound(name, digest);
+  if (link === undefined || !(await deps.links.recordPull(view, name, version.digest)))
+    throw blobNotFound(name, digest);
   const encoded = encodeURIComponent(filename?.toWellFormed() ?? "").replace(
     /['()*]/g,
     (each) => `%${each.charCodeAt(0).toString(16)}`,

@@ -2,6 +2,7 @@ import type { FastifyInstance } from "fastify";
 import { acceptJsonFromCurl } from "../../../http/json-body.ts";
 import { acceptStreams } from "../../../http/streamed-body.ts";
 import { adminRoutes, ownershipRoutes } from "./admin.ts";
+import { collectionRoutes } from "./collection.ts";
 import type { RouteDeps } from "./common.ts";
 import { fileRoutes } from "./files.ts";
 import { nameRoutes } from "./names.ts";
@@ -10,7 +11,7 @@ import { uploadRoutes } from "./uploads.ts";
 
 /** Each list gets its own scope, with its own body parsers and error format. */
 const scopes = [
-  [acceptJsonFromCurl, nameRoutes, fileRoutes, ownershipRoutes],
+  [acceptJsonFromCurl, nameRoutes, fileRoutes, ownershipRoutes, collectionRoutes],
   [acceptStreams, uploadRoutes, adminRoutes],
   [registryRoutes],
 ];

@@ -153,7 +153,11 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
 function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { views, catalog } = deps;
-  const tagResponse = z.object({ tag: z.string(), version: z.int(), manifest: z.string() });
+  const tagResponse = z.object({
+    tag: z.string(),
+    version: z.int().describe("0 for a signature or attestation in cosign's tag format"),
+    manifest: z.string(),
+  });
   const url = `${base}/:name/-/tags/:tag`;
   const change = { tags, params: z.object({ name: nameField, tag: tagField }), headers: conditionHeaders };
   app.get(

@@ -9,12 +9,12 @@ import { list, requireRepository } from "../listings.ts";
 import { artifactProblem, manifestNotFound } from "../problems.ts";
 import { authorize, deleteConfig, readBody, readCondition, readConfig, type RouteDeps, writeConfig } from "./common.ts";
 import { sendBlob } from "./download.ts";
-import { hidden, readPage, type RegistryRequest, renewLink, sendJson } from "./registry-support.ts";
+import { hidden, readPage, type RegistryRequest, sendJson } from "./registry-support.ts";
 
 const manifestUrl = "/v2/:name/manifests/:reference";
 
 export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
-  const { catalog, views } = deps;
+  const { catalog, links, views } = deps;
   const config = readConfig(deps);
   app.route<RegistryRequest>({
     ...hidden(config),
@@ -29,11 +29,7 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const digest = reference.includes(":") ? parseDigest(reference) : tag?.value.digest;
       const manifest = digest === undefined ? undefined : await read(view, keys.manifest(name, digest));
       if (digest === undefined || manifest === undefined) throw notFound();
-      // A tagged manifest needs no protection.
-      if (request.method === "HEAD" && tag === undefined && !view.isStale) {
-        const link = await read(view, keys.link(name, digest));
-        if (link === undefined || !(await renewLink(deps, view, link))) throw notFound();
-      }
+      if (!(await links.recordPull(view, name, digest))) throw notFound();
       const { mediaType, size, class: dataClass } = manifest.value;
       const headers = { "content-type": mediaType, "docker-content-digest": digest };
       await sendBlob(deps, request, reply, { view, blob: { digest, size, class: dataClass }, etag: digest, headers });

@@ -25,6 +25,7 @@ const registryCodes: Partial<Record<ProblemCode | keyof typeof problemCodes, rea
   "blob-not-found": ["BLOB_UNKNOWN"],
   "upload-not-found": ["BLOB_UPLOAD_UNKNOWN"],
   "still-referenced": ["DENIED"],
+  "immutable-tag": ["DENIED"],
   "precondition-failed": ["DENIED"],
   "not-primary": ["DENIED"],
   // Docker would retry a 507 five times, each time with the whole layer.
