@@ -1416,6 +1416,8 @@ export interface ArtifactsArgs {
   publicRepositories?: Input<Input<string>[]>;
   /** Tags that cannot be moved or deleted, and that never expire. Deletes data if reduced: the formerly immutable tags that `retention.tags` does not keep. Apply mode: hot. Since 0.1.0. */
   immutableTags?: Input<Input<ArtifactsImmutableTagsItemArgs>[]>;
+  /** Storage quotas. A push must fit into every quota that matches its repository. Apply mode: hot. Since 0.1.0. */
+  quotas?: Input<Input<ArtifactsQuotasItemArgs>[]>;
   /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Apply mode: hot. Since 0.1.0. */
   externalUrl?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
@@ -1434,6 +1436,14 @@ export interface ArtifactsImmutableTagsItemArgs {
   tags: Input<Input<string>[]>;
   /** Tags that the rule does not apply to, although they match `tags`. Apply mode: hot. Since 0.1.0. */
   except?: Input<Input<string>[]>;
+}
+
+/** A limit that a group of repositories shares. */
+export interface ArtifactsQuotasItemArgs {
+  /** The repositories that share the quota: names, or prefixes followed by `*`. Apply mode: hot. Since 0.1.0. */
+  repositories: Input<Input<string>[]>;
+  /** Maximum size of their distinct blobs and incomplete uploads. Pushes beyond it are rejected. Range: 1Mi to 1000Ti. Apply mode: hot. Since 0.1.0. */
+  maxSize: Input<string>;
 }
 
 /** Where the blocks of artifacts are stored. */

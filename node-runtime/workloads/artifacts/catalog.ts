@@ -45,6 +45,17 @@ export interface ManifestPush {
   readonly tags: readonly string[];
   readonly condition: Condition;
   readonly author: string | null;
+  /** See `VersionRecord.request`. */
+  readonly request?: string | undefined;
+  /** If it finds the result of an earlier attempt, nothing is changed. */
+  readonly findEarlier?: () => Promise<Pushed | undefined>;
+}
+
+export interface Pushed {
+  readonly digest: string;
+  readonly record: ManifestRecord;
+  /** Undefined unless the push has created one. */
+  readonly version: VersionRecord | undefined;
 }
 
 /** Leaves room in a transaction for the lock, the fence and the manifest's own keys. */
@@ -116,7 +127,7 @@ export class Catalog {
    * Stores the manifest and moves its tags in one transaction.
    * @throws ApiProblem, StoreError
    */
-  async push(name: string, push: ManifestPush): Promise<{ digest: string; record: ManifestRecord; at: number }> {
+  async push(name: string, push: ManifestPush): Promise<Pushed> {
     const { store, locks, uploads, metrics, now } = this.#deps;
     const { bytes, manifest, tags, condition } = push;
     const algorithm = algorithmOf(push.digest);
@@ -124,6 +135,8 @@ export class Catalog {
     if (digest !== (push.digest ?? digest)) {
       throw artifactProblem("invalid-digest", `the manifest has the digest ${digest}, not ${push.digest}`);
     }
+    const earlier = await push.findEarlier?.();
+    if (earlier !== undefined) return earlier;
     // Checked twice, so that a rejected manifest is not stored.
     const checkTags = (): Promise<void> => this.#checkMove(name, tags, digest, condition);
     await Promise.all([checkTags(), this.#requireAll(name, manifest.references)]);
@@ -132,23 +145,28 @@ export class Catalog {
       manifest.references.map((reference) => reference.digest),
     );
     const blob = await uploads.uploadSmall(name, bytes, digest);
-    const at = now();
-    const stored = await locks.update(name, async (commit) => {
+    return locks.update(name, async (commit) => {
+      const concurrent = await push.findEarlier?.();
+      if (concurrent !== undefined) return concurrent;
       const [existing] = await Promise.all([
         read(store, keys.manifest(name, digest)),
         checkTags(),
         this.#requireAll(name, [...manifest.references, { ...blob, kind: "blob" }]),
       ]);
       const record = { ...(existing?.value ?? toRecord(manifest, blob)), orphaned: undefined };
-      const named = await this.#name(name, { digest, createdAt: at, createdBy: push.author }, record, tags);
+      const named = await this.#name(
+        name,
+        { digest, createdAt: now(), createdBy: push.author, request: push.request },
+        record,
+        tags,
+      );
       const { mediaType, artifactType, subject, annotations } = { ...manifest, ...record };
       const descriptor = { mediaType, digest, size: bytes.length, annotations, ...(artifactType && { artifactType }) };
       const referrer = subject === undefined ? [] : [put(keys.referrer(name, subject, digest), descriptor)];
       await commit([...named.operations, ...referrer]);
-      return { ...record, version: named.version };
+      metrics.pushes.inc();
+      return { digest, record, version: named.created };
     });
-    metrics.pushes.inc();
-    return { digest, record: stored, at };
   }
 
   /** @throws ApiProblem, StoreError */
@@ -265,11 +283,12 @@ export class Catalog {
   /** Returns the operations that store a manifest, give it a version if it is tagged, and move the tags. */
   async #name(
     name: string,
-    { digest, createdAt, createdBy }: Omit<VersionRecord, "version">,
+    origin: Omit<VersionRecord, "version">,
     record: ManifestRecord,
     tags: readonly string[],
-  ): Promise<{ operations: Operation[]; version: number | undefined }> {
+  ): Promise<{ operations: Operation[]; created: VersionRecord | undefined }> {
     const { store } = this.#deps;
+    const { digest, createdAt } = origin;
     const repository = (await read(store, keys.repository(name)))?.value ?? { lastVersion: 0 };
     const isNewVersion = record.version === undefined && tags.some((tag) => subjectOfTag(tag) === undefined);
     const lastVersion = repository.lastVersion + Number(isNewVersion);
@@ -278,9 +297,8 @@ export class Catalog {
       put(keys.repository(name), { ...repository, lastVersion, updatedAt: createdAt }),
       put(keys.manifest(name, digest), { ...record, version }),
     ];
-    if (isNewVersion) {
-      operations.push(put(keys.version(name, lastVersion), { digest, version: lastVersion, createdAt, createdBy }));
-    }
+    const created = isNewVersion ? { ...origin, version: lastVersion } : undefined;
+    if (created !== undefined) operations.push(put(keys.version(name, lastVersion), created));
     const [first = ""] = tags;
     // To add a signature, cosign replaces the manifest with one that has another layer.
     const replaced = subjectOfTag(first) === undefined ? undefined : await read(store, keys.tag(name, first));
@@ -289,7 +307,7 @@ export class Catalog {
     for (const tag of new Set(tags)) {
       operations.push(put(keys.tag(name, tag), { digest, version: version ?? noVersion, taggedAt: createdAt }));
     }
-    return { operations, version };
+    return { operations, created };
   }
 
   async #requireUnreferenced(name: string, digest: string): Promise<void> {

@@ -18,6 +18,7 @@ import { Peers } from "./blocks/peers.ts";
 import { Replicas } from "./blocks/replicas.ts";
 import { Topology } from "./blocks/topology.ts";
 import { Catalog } from "./catalog.ts";
+import { ChangeFeed } from "./change-feed.ts";
 import { Content } from "./content.ts";
 import { areAllNodesCurrent, protocolVersion } from "./context.ts";
 import { lockBlockDirectory } from "./directory-lock.ts";
@@ -40,6 +41,7 @@ import { ReadViews } from "./read-view.ts";
 import { artifactRoutes } from "./routes/index.ts";
 import { artifactSettings } from "./settings.ts";
 import { UrlSigner } from "./signed-urls.ts";
+import { StorageQuotas } from "./storage-quotas.ts";
 import { RepositoryLocks } from "./transactions.ts";
 import { Uploads } from "./uploads.ts";
 
@@ -81,7 +83,8 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const ownership = new BucketOwnership({ ...context, bucket });
   const content = new Content(blocks);
   const locks = new RepositoryLocks(store);
-  const reverseIndex = new ReverseIndex(context.rawStore);
+  const feed = new ChangeFeed(context.rawStore);
+  const reverseIndex = new ReverseIndex(context.rawStore, feed);
   const base = {
     ...context,
     settings,
@@ -95,14 +98,15 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     locks,
     reverseIndex,
   };
-  const links = new Links(base);
-  const uploads = new Uploads({ ...base, links, admission: new Admission(base) });
-  const parts = { ...base, links, uploads };
+  const storageQuotas = new StorageQuotas({ ...base, feed });
+  const links = new Links({ ...base, storageQuotas });
+  const uploads = new Uploads({ ...base, links, storageQuotas, admission: new Admission(base) });
+  const parts = { ...base, links, uploads, storageQuotas };
   const [sweeper, downloads] = [new Sweeper(base), new DownloadLeases(base)];
   const collector = new Collector({ ...parts, sweeper, downloads });
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
   const monitor = new Monitor(
-    { ...base, cache, scrubber, sweeper, checkBucket: bucket?.check.bind(bucket) },
+    { ...parts, cache, scrubber, sweeper, checkBucket: bucket?.check.bind(bucket) },
     context.metrics,
   );
   const stopping = new AbortController();
@@ -140,7 +144,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
         directoryLock ??= lockBlockDirectory(options.directory);
       }
       startLoop("checking the members", () => topology.refresh("stale"));
-      startLoop("indexing tags and manifests", (signal) => reverseIndex.follow(signal));
+      startLoop("following the store", (signal) => feed.follow(signal));
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
       // Standby regions must receive a restored cluster's identity before a failover, even if it is idle.

@@ -4,6 +4,7 @@ import { Random, testSeed } from "../../../test/support/random.ts";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { encodeBlockList } from "./blocks/block.ts";
+import { ChangeFeed } from "./change-feed.ts";
 import { Content } from "./content.ts";
 import { keys, put, readAll, remove } from "./layout.ts";
 import { list } from "./listings.ts";
@@ -12,9 +13,10 @@ import { ReverseIndex } from "./reverse-index.ts";
 async function open(t: TestContext) {
   const folder = temporaryFolder();
   const store = await openEmbeddedStore({ directory: folder.path });
-  const index = new ReverseIndex(store);
+  const feed = new ChangeFeed(store);
+  const index = new ReverseIndex(store, feed);
   const stop = new AbortController();
-  const following = index.follow(stop.signal);
+  const following = feed.follow(stop.signal);
   const stopFollowing = () => (stop.abort(), following);
   t.after(async () => {
     await stopFollowing();

@@ -33,6 +33,8 @@ export interface VersionRecord {
   readonly version: number;
   readonly createdAt: number;
   readonly createdBy: string | null;
+  /** Identifies the request that uploaded the file (`file-versions.ts`). */
+  readonly request?: string | undefined;
 }
 
 /** The manifest's bytes are a blob with the same digest. */
@@ -72,6 +74,15 @@ export interface UploadRecord {
   /** The value of `keys.epoch` when it began. */
   readonly epoch: string;
   readonly size: number;
+  readonly touchedAt: number;
+  /** The body of its first request. A registry client may send that twice, without an offset. */
+  readonly first?: { readonly size: number; readonly digest: string } | undefined;
+}
+
+/** What a completed resumable upload has become, for a client that repeats its last request. */
+export interface ReceiptRecord {
+  readonly repository: string;
+  readonly digest: string;
   readonly touchedAt: number;
 }
 
@@ -133,6 +144,7 @@ export const keys = {
   blockLists: `${content}blocks/`,
   blockList: (id: string, offset?: number): string => `${content}blocks/${id}/${pad(offset)}`,
   upload: (id = ""): Key<UploadRecord> => `${content}uploads/${id}`,
+  receipt: (id = ""): Key<ReceiptRecord> => `${content}receipts/${id}`,
   garbage: (id = ""): Key<GarbageRecord> => `${content}garbage/${id}`,
   /** The references of a deleted manifest, for the clients that were given it. The digest `*` stands for a deleted repository. */
   tombstone: (name: string, digest = ""): Key<{ readonly references: readonly string[] }> =>

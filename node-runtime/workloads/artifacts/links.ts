@@ -6,19 +6,22 @@ import { ApiProblem } from "../../http/problem.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import { type DataClass, keys, type LinkRecord, put, read, remove, type Stored, unchanged } from "./layout.ts";
+import type { StorageQuotas } from "./storage-quotas.ts";
 import { type Commit, transact } from "./transactions.ts";
+
+type LinkDeps = ArtifactContext & { readonly storageQuotas: StorageQuotas };
 
 /** A link is renewed only after this share of the grace period, so that pulls rarely write. It is kept that much longer. */
 const renewalShare = 0.25;
 
 export class Links {
-  readonly #deps: ArtifactContext;
+  readonly #deps: LinkDeps;
   /** The `touchedAt` of recently pulled manifests, by the key of their link. It saves a read for most pulls. */
   readonly #pulledAt = new LRUCache<string, number>({ max: 10_000 });
   /** The pulls that were served while the store took no writes. */
   readonly #unrecorded = new LRUCache<string, [name: string, digest: string]>({ max: 10_000 });
 
-  constructor(deps: ArtifactContext) {
+  constructor(deps: LinkDeps) {
     this.#deps = deps;
   }
 
@@ -94,12 +97,13 @@ export class Links {
 
   /** Links an existing blob of this class. The caller must have proven that it may read the content. */
   mount(name: string, digest: string, dataClass: DataClass): Promise<BlobRef | undefined> {
-    const { store, now } = this.#deps;
+    const { store, storageQuotas, now } = this.#deps;
     return transact(store, async (commit) => {
       const linkKey = keys.link(name, digest);
       const link = await read(store, linkKey);
       const blob = await read(store, keys.blob(digest, link?.value.class ?? dataClass));
       if (blob === undefined) return undefined;
+      await using _reservation = await storageQuotas.reserve(name, blob.value.size, { digest });
       const linked = { size: blob.value.size, class: link?.value.class ?? dataClass };
       const counted = link === undefined ? [put(blob.key, { ...blob.value, links: blob.value.links + 1 })] : [];
       await commit(

@@ -8,7 +8,13 @@ export function createArtifactMetrics(metrics: Metrics) {
   const definitions = workloadMetrics.artifacts;
   return {
     transferred: byLabel(metrics.counter(definitions.transferred), "direction", ["upload", "download"]),
-    rejected: byLabel(metrics.counter(definitions.rejected), "reason", ["size", "digest", "disk", "placement"]),
+    rejected: byLabel(metrics.counter(definitions.rejected), "reason", [
+      "size",
+      "digest",
+      "disk",
+      "placement",
+      "quota",
+    ]),
     blockReads: byLabel(metrics.counter(definitions.blockReads), "source", ["disk", "cache", "peer", "bucket"]),
     storageErrors: byLabel(metrics.counter(definitions.storageErrors), "operation", ["read", "write"]),
     pushes: metrics.counter(definitions.pushes),

@@ -10,11 +10,13 @@ import type { BlockCache } from "./blocks/cache.ts";
 import { type DataClass, type Key, keys, put, read, readAll, type Reader, scan } from "./layout.ts";
 import type { Scrubber } from "./maintenance/scrubber.ts";
 import type { Sweeper } from "./maintenance/sweeper.ts";
+import type { StorageQuotas } from "./storage-quotas.ts";
 
 interface MonitorDeps extends ArtifactContext {
   readonly cache: BlockCache | undefined;
   readonly scrubber: Scrubber | undefined;
   readonly sweeper: Sweeper;
+  readonly storageQuotas: StorageQuotas;
   /** @throws if the bucket is unavailable. Undefined with the backend filesystem. */
   readonly checkBucket: (() => Promise<void>) | undefined;
 }
@@ -30,6 +32,7 @@ export class Monitor {
   #usage: Readonly<Record<string, number>> = {};
   #collectedAt: number | undefined;
   #countAt = 0;
+  #quotaShares: [repositories: string, share: number][] = [];
   #lostIds: ReadonlySet<string> = new Set();
   #bucketProblem: string | undefined;
 
@@ -54,6 +57,10 @@ export class Monitor {
     gauge(definitions.storedBytes, () => this.#usage["stored_bytes"]);
     gauge(definitions.garbageBytes, () => this.#usage["garbage_bytes"]);
     gauge(definitions.uploads, () => this.#usage["uploads"]);
+    metrics.gauge(definitions.quotaUsed, (series) => {
+      series.reset();
+      for (const [repositories, share] of this.#quotaShares) series.set({ repositories }, share);
+    });
     gauge(definitions.missingBlocks, () => scrubber?.missing);
     gauge(definitions.replicasWanted, () => this.#replicas.wanted);
     // A node that has not joined yet knows no members.
@@ -91,6 +98,8 @@ export class Monitor {
       if (!isDeepStrictEqual(usage, this.#usage)) await rawStore.txn({ then: [put(keys.usage, usage)] });
       this.#usage = usage;
     }
+    const quotas = cluster.isLeader() ? await this.#deps.storageQuotas.list() : [];
+    this.#quotaShares = quotas.map(({ quota, limit, usage }) => [quota.repositories.join(), usage.bytes / limit]);
     return refreshMilliseconds;
   }
 

@@ -9,6 +9,7 @@ export const problemCodes = {
   "upload-interrupted": { status: 400, title: "The body did not arrive completely" },
   "manifest-blob-not-found": { status: 400, title: "The manifest refers to content that the repository lacks" },
   "placement-denied": { status: 403, title: "This region may not store the content" },
+  "storage-quota-exceeded": { status: 403, title: "The content does not fit into a storage quota" },
   "repository-not-found": { status: 404, title: "The repository does not exist" },
   "manifest-not-found": { status: 404, title: "The version, tag or manifest does not exist" },
   "blob-not-found": { status: 404, title: "The blob does not exist" },

@@ -1,19 +1,18 @@
 /**
  * Finds the tags and manifests that refer to a digest, without reading all those of the repository. The index is in memory:
- * the first lookup in a repository builds it, and a watch extends it. It may name too many records but never too few, and
+ * the first lookup in a repository builds it, and the change feed extends it. It may name too many records but never too few, and
  * each one is checked in the store.
  */
 import { crc32 } from "node:zlib";
 import { LRUCache } from "lru-cache";
-import { Watermark } from "../../common/watermark.ts";
-import type { Entry, Store } from "../../store/store.ts";
-import { decode, type Key, keys, type ManifestRecord, read, type Reader, scan, type TagRecord } from "./layout.ts";
+import type { Entry } from "../../store/store.ts";
+import type { ChangeFeed } from "./change-feed.ts";
+import { decode, type Key, type ManifestRecord, read, type Reader, scan, type TagRecord } from "./layout.ts";
 
 type Source = TagRecord | ManifestRecord;
 
 /** For all tables together, including their room to grow. The two tables of a larger repository are still kept. */
 const maxEntries = 2_000_000;
-const catchUpMilliseconds = 10_000;
 
 function listTargets(record: Source): readonly string[] {
   return "references" in record ? record.references : [record.digest];
@@ -58,34 +57,24 @@ class Table {
 export type Lookup = (digest: string, limit?: number) => Promise<string[]>;
 
 export class ReverseIndex {
-  readonly #store: Pick<Store, "get" | "range" | "watch">;
+  readonly #store: Reader;
   /** By prefix. */
   readonly #tables = new LRUCache<string, Table>({ maxSize: maxEntries });
   readonly #loading = new Map<string, Table>();
-  /** Undefined while there is no watch. */
-  #followed: Watermark | undefined;
+  readonly #feed: ChangeFeed;
 
-  constructor(store: Pick<Store, "get" | "range" | "watch">) {
+  constructor(store: Reader, feed: ChangeFeed) {
     this.#store = store;
-  }
-
-  /** Follows the store until the signal aborts or the watch fails. */
-  async follow(signal: AbortSignal): Promise<void> {
-    const revision = await this.#readRevision();
-    const followed = (this.#followed = new Watermark());
-    followed.advance(revision);
-    try {
-      // Only a watch of all keys reports every revision.
-      for await (const batch of this.#store.watch({ prefix: "", fromRevision: revision + 1, joined: true, signal })) {
-        for (const event of batch.events) if (event.type === "put") this.#add(event.entry);
-        followed.advance(batch.revision);
-      }
-    } finally {
-      this.#followed = undefined;
-      this.#tables.clear();
-      this.#loading.clear();
-      followed.rejectWaiters(new Error("the watch has ended"));
-    }
+    this.#feed = feed;
+    feed.subscribe({
+      apply: (event) => {
+        if (event.type === "put") this.#add(event.entry);
+      },
+      reset: () => {
+        this.#tables.clear();
+        this.#loading.clear();
+      },
+    });
   }
 
   /**
@@ -108,9 +97,7 @@ export class ReverseIndex {
   }
 
   async #getShared(prefix: Key<Source>): Promise<Table | undefined> {
-    const followed = this.#followed;
-    await followed?.reach(await this.#readRevision(), AbortSignal.timeout(catchUpMilliseconds));
-    if (followed === undefined || followed !== this.#followed) return undefined;
+    if (!(await this.#feed.catchUp())) return undefined;
     const cached = this.#tables.get(prefix);
     if (cached !== undefined) return cached;
     const table = this.#loading.get(prefix) ?? new Table(this.#store, prefix);
@@ -131,9 +118,5 @@ export class ReverseIndex {
     if (table === undefined) return;
     table.add(entry.key.slice(prefix.length), decode<Source>(entry).value);
     if (table.additions > table.rebuildAt) this.#tables.delete(prefix);
-  }
-
-  async #readRevision(): Promise<number> {
-    return (await this.#store.range({ prefix: keys.epoch, keysOnly: true })).revision;
   }
 }

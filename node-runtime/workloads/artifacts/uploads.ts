@@ -9,7 +9,7 @@ import { getPrefixEnd } from "../../store/keys.ts";
 import type { Operation } from "../../store/store.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { Admission } from "./admission.ts";
-import { classOf, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
+import { type BlockRef, classOf, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
 import { BlockWriter } from "./blocks/writer.ts";
 import { type BlobRef, readBlockList } from "./content.ts";
 import { type Algorithm, algorithmOf } from "./input/names.ts";
@@ -17,11 +17,13 @@ import { type BlobRecord, discardBlocks, keys, put, read, remove, unchanged, typ
 import type { Links } from "./links.ts";
 import { acceptsClass, classOfRepository, placementDenied } from "./placement.ts";
 import { artifactProblem, hasCode } from "./problems.ts";
+import type { StorageQuotas } from "./storage-quotas.ts";
 import { ensureRandom, transact } from "./transactions.ts";
 
 interface UploadDeps extends ArtifactContext {
   readonly admission: Admission;
   readonly links: Links;
+  readonly storageQuotas: StorageQuotas;
 }
 
 /** An upload as one request knows it. */
@@ -31,6 +33,7 @@ export interface Upload {
   readonly epoch: string;
   size: number;
   revision: number;
+  first?: UploadRecord["first"];
   /** Whether this request has written the record. */
   isClaimed: boolean;
 }
@@ -40,6 +43,8 @@ export interface Body {
   readonly chunks: AsyncIterable<Buffer> | Iterable<Buffer>;
   /** Undefined if the client has not declared it. */
   readonly length: number | undefined;
+  /** Receives blocks in order, once they are stored. It is not called for the last few. */
+  readonly onStored?: (block: BlockRef) => void;
 }
 
 /** A hash cannot be serialized. A node that lacks the running one reads the upload again when it is completed. */
@@ -70,7 +75,7 @@ export class Uploads {
    * @throws ApiProblem
    */
   async create(repository: string, length = 0): Promise<Upload> {
-    const { store, config, admission, ownership, metrics, now } = this.#deps;
+    const { store, config, admission, storageQuotas, ownership, metrics, now } = this.#deps;
     const dataClass = classOfRepository(config(), repository);
     if (!acceptsClass(this.#deps, dataClass)) {
       metrics.rejected.placement.inc();
@@ -78,6 +83,7 @@ export class Uploads {
     }
     admission.checkSize(length);
     (await this.#countIfFull(admission.reserve(length)))[Symbol.dispose]();
+    await (await storageQuotas.reserve(repository, length))[Symbol.asyncDispose]();
     const [id, epoch] = [await ownership.createId(dataClass), await ensureRandom(store, keys.epoch)];
     const { revision } = await store.txn({
       then: [put(keys.upload(id), { repository, epoch, size: 0, touchedAt: now() })],
@@ -167,18 +173,37 @@ export class Uploads {
     try {
       await this.#countIfFull(this.#append(upload, body, options));
     } catch (error) {
-      if (hasCode(error, "body-too-large")) await this.discard(upload);
+      // The blocks of a request that was rolled back would stay outside the quota.
+      const isOnlyBody = !options.keepsPartial && upload.size === 0;
+      if (hasCode(error, "body-too-large") || (isOnlyBody && hasCode(error, "storage-quota-exceeded"))) {
+        await this.discard(upload);
+      }
       throw error;
     }
   }
 
   /**
-   * Verifies the content and links it. An upload with the wrong digest is discarded.
+   * Whether a body repeats the end of the upload, which starts at `offset`. It may consume the body.
    * @throws ApiProblem, StoreError
    */
-  async complete(upload: Upload, expected: string | undefined): Promise<BlobRef> {
+  async endsWith({ id, size }: Upload, offset: number, body: Body): Promise<boolean> {
+    if (!(offset >= 0 && offset < size) || offset + (body.length ?? size - offset) !== size) return false;
+    const { store, content } = this.#deps;
+    const digest = await digestOf(body.chunks, "sha256");
+    return digest === (await digestOf(content.readStored(store, id, size, offset), "sha256"));
+  }
+
+  /**
+   * Verifies the content and links it. An upload with the wrong digest is discarded.
+   * @param keepsReceipt whether to record what the upload has become
+   * @throws ApiProblem, StoreError
+   */
+  async complete(upload: Upload, expected: string | undefined, keepsReceipt = false): Promise<BlobRef> {
     const { store, metrics, now } = this.#deps;
-    const digest = await this.#computeDigest(upload, algorithmOf(expected));
+    const { first } = upload;
+    const isFirstBody = first !== undefined && first.digest === expected && upload.size % first.size === 0;
+    if (isFirstBody) upload.size = first.size;
+    const digest = isFirstBody ? first.digest : await this.#computeDigest(upload, algorithmOf(expected));
     if (expected !== undefined && digest !== expected) {
       metrics.rejected.digest.inc();
       await this.discard(upload);
@@ -198,6 +223,7 @@ export class Uploads {
       if (existing && mayReuse && !intact.has(existing.id)) intact.set(existing.id, await this.#isIntact(existing));
       const links = (existing?.links ?? 0) + (link === undefined ? 1 : 0);
       const operations = [remove(keys.upload(id)), put(linkKey, { size, class: dataClass, touchedAt: now() })];
+      if (keepsReceipt) operations.push(put(keys.receipt(id), { repository, digest, touchedAt: now() }));
       if (existing && intact.get(existing.id) === true) {
         operations.push(put(blobKey, { ...existing, links }), ...discardBlocks(id));
       } else if (dataClass !== classOf(id)) {
@@ -227,10 +253,12 @@ export class Uploads {
   }
 
   async #append(upload: Upload, body: Body, options: { keepsPartial: boolean; algorithm: Algorithm }): Promise<void> {
-    const { admission, blocks, settings, metrics } = this.#deps;
+    const { admission, storageQuotas, blocks, settings, metrics } = this.#deps;
     const { keepsPartial } = options;
     admission.checkSize(upload.size + (body.length ?? 0));
     using reservation = await admission.reserve(body.length ?? 0);
+    const uploadId = upload.id;
+    await using quota = await storageQuotas.reserve(upload.repository, upload.size + (body.length ?? 0), { uploadId });
     const running = this.#takeHash(upload, options.algorithm);
     if (!upload.isClaimed) await this.#update(upload, upload.size, [removeListsFrom(upload)]);
     const writer = new BlockWriter(upload.id, blocks, settings().blockSize);
@@ -255,9 +283,12 @@ export class Uploads {
           const isDue = performance.now() - checkpointAt > interval || writer.stored.length >= maxBlocksPerList;
           if (isDue) await checkpoint(keepsPartial);
           admission.checkSize((received += chunk.length));
+          if (body.length === undefined) quota.grow(received);
           metrics.transferred.upload.inc(chunk.length);
           running?.hash.update(chunk);
+          const reported = writer.stored.length;
           await writer.write(chunk);
+          for (const block of writer.stored.slice(reported)) body.onStored?.(block);
           reservation.bytes -= chunk.length;
         }
       } catch (error) {
@@ -271,6 +302,9 @@ export class Uploads {
         );
       }
       await writer.flush();
+      if (start === 0 && received > 0 && running !== undefined && !keepsPartial) {
+        upload.first = { size: received, digest: `${running.algorithm}:${running.hash.copy().digest("hex")}` };
+      }
       await checkpoint(true);
     } finally {
       await writer.close();
@@ -286,6 +320,7 @@ export class Uploads {
       epoch: upload.epoch,
       size,
       touchedAt: this.#deps.now(),
+      first: upload.first,
     };
     const then = [put(key, record), ...operations];
     const { succeeded, revision } = await this.#deps.store.txn({ compare: [unchanged(key, upload)], then });
@@ -304,9 +339,7 @@ export class Uploads {
     const running = this.#takeHash(upload, algorithm);
     if (running?.algorithm === algorithm) return `${algorithm}:${running.hash.digest("hex")}`;
     const { store, content } = this.#deps;
-    const hash = createHash(algorithm);
-    for await (const bytes of content.readStored(store, upload.id, upload.size)) hash.update(bytes);
-    return `${algorithm}:${hash.digest("hex")}`;
+    return digestOf(content.readStored(store, upload.id, upload.size), algorithm);
   }
 
   /** Whether an existing blob is as durable as a new upload would be. It is not if another cluster may delete it. */
@@ -325,6 +358,12 @@ export class Uploads {
       throw error;
     });
   }
+}
+
+async function digestOf(chunks: Body["chunks"], algorithm: Algorithm): Promise<string> {
+  const hash = createHash(algorithm);
+  for await (const bytes of chunks) hash.update(bytes);
+  return `${algorithm}:${hash.digest("hex")}`;
 }
 
 function preempted(): ApiProblem {

@@ -8,6 +8,11 @@ export const artifactMetrics = {
   storedBytes: gauge("artifact_stored_bytes", "Size of the distinct blobs in the cluster, without replicas."),
   garbageBytes: gauge("artifact_garbage_bytes", "Size of the deleted blobs in the cluster that still use storage."),
   uploads: gauge("artifact_uploads", "Incomplete uploads in the cluster."),
+  quotaUsed: gauge(
+    "artifact_quota_used_ratio",
+    "The share of a storage quota that is in use, by its repository patterns. Only the leader reports it.",
+    ["repositories"],
+  ),
   transferred: counter(
     "artifact_transferred_bytes_total",
     "Content that clients sent to and received from this node, by direction (upload, download).",
@@ -16,7 +21,7 @@ export const artifactMetrics = {
   pushes: counter("artifact_pushes_total", "Manifests and versions pushed through this node."),
   rejected: counter(
     "artifact_uploads_rejected_total",
-    "Uploads that this node rejected, by reason (size, digest, disk, placement).",
+    "Uploads that this node rejected, by reason (size, digest, disk, placement, quota).",
     ["reason"],
   ),
   blockReads: counter(

@@ -4,7 +4,13 @@ import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { absolutePath, bucketName, dnsLabel, repositoryPatterns } from "../../kit/string-formats.ts";
+import {
+  absolutePath,
+  bucketName,
+  dnsLabel,
+  repositoryPatterns,
+  requiredRepositoryPatterns,
+} from "../../kit/string-formats.ts";
 import { matching } from "../../kit/matching.ts";
 import { immutableTags, tagRetention } from "./tag-options.ts";
 
@@ -214,6 +220,22 @@ const retention = section(
   },
 );
 
+const quota = section(
+  { title: "Storage quota", description: "A limit that a group of repositories shares." },
+  {
+    repositories: option(requiredRepositoryPatterns(), {
+      description: "The repositories that share the quota: names, or prefixes followed by `*`.",
+      apply: "hot",
+      example: ["team-a/*"],
+    }),
+    maxSize: option(size({ min: "1Mi", max: "1000Ti" }), {
+      description: "Maximum size of their distinct blobs and incomplete uploads. Pushes beyond it are rejected.",
+      apply: "hot",
+      example: "100Gi",
+    }),
+  },
+);
+
 export const artifacts = section(
   { title: "Artifacts", description: "The workload of system maif: an artifact store and OCI registry." },
   {
@@ -260,6 +282,11 @@ export const artifacts = section(
       apply: "hot",
       deletesData: { when: "reduced", what: "the formerly immutable tags that `retention.tags` does not keep" },
       example: [{ repositories: ["*"], tags: ["v*"] }],
+    }),
+    quotas: option(z.array(quota).max(1_000).optional(), {
+      description: "Storage quotas. A push must fit into every quota that matches its repository.",
+      apply: "hot",
+      example: [{ repositories: ["team-a/*"], max_size: "100Gi" }],
     }),
     externalUrl: option(httpUrl().optional(), {
       description:

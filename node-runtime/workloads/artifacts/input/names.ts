@@ -12,9 +12,13 @@ export function quote(value: unknown): string {
   return JSON.stringify(value ?? null).slice(0, 300);
 }
 
+export function isName(name: unknown): name is string {
+  return typeof name === "string" && name.length <= maxNameLength && namePattern.test(name);
+}
+
 /** @throws ApiProblem */
 export function parseName(name: string): string {
-  if (name.length <= maxNameLength && namePattern.test(name)) return name;
+  if (isName(name)) return name;
   const rule = `use up to ${maxNameLength} lowercase letters and digits, with single separators (/ . _ -) between them`;
   throw artifactProblem("invalid-name", `${quote(name)} is not a valid repository name: ${rule}`);
 }

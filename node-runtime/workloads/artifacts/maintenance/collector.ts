@@ -116,6 +116,10 @@ export class Collector {
       } else if (!dryRun) isRemoved = await uploads.discard({ id, revision });
       report.expired_uploads += Number(isRemoved);
     }
+    if (dryRun) return;
+    for await (const { key, value } of scan(store, keys.receipt())) {
+      if (isExpired(value)) await store.txn({ then: [remove(key)] });
+    }
   }
 
   /** A repository that fails does not hold up the others. */

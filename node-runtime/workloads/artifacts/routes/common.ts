@@ -14,6 +14,7 @@ import type { Monitor } from "../monitor.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
 import type { UrlSigner } from "../signed-urls.ts";
+import type { StorageQuotas } from "../storage-quotas.ts";
 import type { Body, Uploads } from "../uploads.ts";
 
 export interface RouteDeps extends ArtifactContext {
@@ -22,6 +23,7 @@ export interface RouteDeps extends ArtifactContext {
   readonly links: Links;
   readonly uploads: Uploads;
   readonly catalog: Catalog;
+  readonly storageQuotas: StorageQuotas;
   readonly signer: UrlSigner;
   readonly collector: Collector;
   readonly scrubber: Scrubber | undefined;
@@ -87,4 +89,9 @@ export function readBody({ settings }: RouteDeps, { raw, headers }: FastifyReque
   );
   const length = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : undefined;
   return { chunks, length };
+}
+
+/** A client that is still sending may miss the response. */
+export async function discardBody(deps: RouteDeps, request: FastifyRequest): Promise<void> {
+  for await (const _chunk of readBody(deps, request).chunks);
 }

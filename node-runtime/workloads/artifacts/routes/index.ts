@@ -6,12 +6,13 @@ import { collectionRoutes } from "./collection.ts";
 import type { RouteDeps } from "./common.ts";
 import { fileRoutes } from "./files.ts";
 import { nameRoutes } from "./names.ts";
+import { quotaRoutes } from "./quotas.ts";
 import { registryRoutes } from "./registry.ts";
 import { uploadRoutes } from "./uploads.ts";
 
 /** Each list gets its own scope, with its own body parsers and error format. */
 const scopes = [
-  [acceptJsonFromCurl, nameRoutes, fileRoutes, ownershipRoutes, collectionRoutes],
+  [acceptJsonFromCurl, nameRoutes, fileRoutes, quotaRoutes, ownershipRoutes, collectionRoutes],
   [acceptStreams, uploadRoutes, adminRoutes],
   [registryRoutes],
 ];

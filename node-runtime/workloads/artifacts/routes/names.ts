@@ -18,7 +18,15 @@ import {
   writeConfig,
 } from "./common.ts";
 import { base, conditionHeaders, cursorField, limitField, nameField, nameParams, noContent } from "./schemas.ts";
-import { type VersionResponse, renderVersion, tagField, tags, versionField, versionResponse } from "./schemas.ts";
+import {
+  type VersionResponse,
+  renderVersion,
+  tagField,
+  tags,
+  versionField,
+  versionResponse,
+  versionTagField,
+} from "./schemas.ts";
 
 const problems = problemResponses(400, 403, 404, 503);
 const deleted = { 204: noContent, ...problems };
@@ -75,7 +83,7 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
         summary: "Delete a repository",
         params: nameParams,
         querystring: z.strictObject({}),
-        response: deleted,
+        response: { ...deleted, ...problemResponses(409) },
       },
     },
     async (request, reply) => {
@@ -186,8 +194,9 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       schema: {
         ...change,
         summary: "Point a tag at a version",
+        params: z.object({ name: nameField, tag: versionTagField }),
         body: z.strictObject({ version: z.int().min(1) }),
-        response: { 200: tagResponse, ...problems, ...problemResponses(412) },
+        response: { 200: tagResponse, ...problems, ...problemResponses(409, 412) },
       },
     },
     async (request) => {
@@ -200,7 +209,7 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     url,
     {
       config: deleteConfig,
-      schema: { ...change, summary: "Delete a tag", response: { ...deleted, ...problemResponses(412) } },
+      schema: { ...change, summary: "Delete a tag", response: { ...deleted, ...problemResponses(409, 412) } },
     },
     async (request, reply) => {
       await catalog.deleteTag(authorize(deps, request, "write"), readCondition(request, request.params.tag));

@@ -1,15 +1,17 @@
 /** The OCI distribution API for blobs and their uploads. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { algorithmOf, matchesAny, parseDigest, parseName } from "../input/names.ts";
+import { idPattern } from "../blocks/block.ts";
+import { algorithmOf, isDigest, isName, matchesAny, parseDigest } from "../input/names.ts";
 import { parseContentRange } from "../input/range.ts";
 import { keys, type LinkRecord, read, type Stored } from "../layout.ts";
 import { acceptsClass, classOfRepository } from "../placement.ts";
-import { artifactProblem, blobNotFound } from "../problems.ts";
+import { artifactProblem, blobNotFound, hasCode } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
 import type { Body, Upload } from "../uploads.ts";
 import {
   authorize,
   deleteConfig,
+  discardBody,
   mayRead,
   readBody,
   readConfig,
@@ -55,10 +57,9 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
       if (digest !== undefined) {
         return created(reply, name, (await uploads.upload(name, readBody(deps, request), parseDigest(digest))).digest);
       }
-      if (mount !== undefined && typeof from === "string") {
+      if (mount !== undefined && isName(from)) {
         const wanted = parseDigest(mount);
-        if (await mountBlob(deps, request, { name, from: parseName(from), digest: wanted }))
-          return created(reply, name, wanted);
+        if (await mountBlob(deps, request, { name, from, digest: wanted })) return created(reply, name, wanted);
       }
       return reply
         .code(202)
@@ -80,8 +81,14 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
     return reply.code(202).headers(uploadHeaders(upload)).send();
   });
   app.put<RegistryRequest>(uploadUrl, hidden(transferConfig), async (request, reply) => {
-    const upload = await find(request);
+    const upload = await find(request).catch(async (error: unknown) => {
+      if (!hasCode(error, "upload-not-found") || !(await isCompleted(deps, request))) throw error;
+    });
     const digest = parseDigest(request.query["digest"]);
+    if (upload === undefined) {
+      await discardBody(deps, request);
+      return created(reply, request.params.name, digest);
+    }
     await uploads.append(upload, readChunk(deps, request, upload), {
       keepsPartial: false,
       algorithm: algorithmOf(digest),
@@ -93,6 +100,16 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
     while (!(await uploads.discard(await find(request))));
     return reply.code(204).send();
   });
+}
+
+/** Whether the request repeats one that has succeeded: its upload is gone, and the repository has its blob. */
+async function isCompleted(deps: RouteDeps, { params, query }: FastifyRequest<RegistryRequest>): Promise<boolean> {
+  const { digest } = query;
+  if (!idPattern.test(params.id) || !isDigest(digest)) return false;
+  const link = await read(deps.store, keys.link(params.name, digest));
+  return (
+    link !== undefined && !(await deps.monitor.isLost(deps.store, digest, link.value.class)) && deps.links.renew(link)
+  );
 }
 
 /** A client does not upload a blob whose HEAD succeeds. For a lost blob, the upload is the repair. */

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { digestPattern, maxNameLength, namePattern, tagPattern } from "../input/names.ts";
 import type { ManifestRecord, VersionRecord } from "../layout.ts";
+import { subjectOfTag } from "../tags.ts";
 
 export const base = "/api/v1/artifacts";
 export const tags = ["artifacts"];
@@ -16,6 +17,10 @@ export const nameParams = z.object({ name: nameField });
 export const tagField = z
   .string()
   .regex(tagPattern, "must be up to 128 letters, digits and _ . -, not starting with . or -");
+export const versionTagField = tagField.refine(
+  (tag) => subjectOfTag(tag) === undefined,
+  "must not have the format of cosign's tags, because a signature is not a version",
+);
 export const digestField = z
   .string()
   .regex(digestPattern, "must be sha256: and 64 lowercase hex digits, or sha512: and 128");

@@ -2,20 +2,30 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { problemResponses } from "../../../http/problem.ts";
+import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { rawBody } from "../../../http/request.ts";
+import { idPattern } from "../blocks/block.ts";
 import type { BlobRef } from "../content.ts";
-import { createFileManifest } from "../file-manifest.ts";
-import { imageManifestType, mediaTypePattern, parseManifest } from "../input/manifest.ts";
+import { createFileVersion, type FileRequest, findByKey } from "../file-versions.ts";
+import { mediaTypePattern } from "../input/manifest.ts";
 import { algorithmOf } from "../input/names.ts";
+import { keys, read } from "../layout.ts";
 import { artifactProblem } from "../problems.ts";
-import type { Upload } from "../uploads.ts";
-import { authorize, readBody, readCondition, type RouteDeps, transferConfig, writeConfig } from "./common.ts";
+import type { Body, Upload } from "../uploads.ts";
+import {
+  authorize,
+  discardBody,
+  readBody,
+  readCondition,
+  type RouteDeps,
+  transferConfig,
+  writeConfig,
+} from "./common.ts";
 import { base, conditionHeaders, digestField, nameField, nameParams, noContent, renderVersion } from "./schemas.ts";
-import { tagField, tags, type VersionResponse, versionResponse } from "./schemas.ts";
+import { tags, versionTagField, type VersionResponse, versionResponse } from "./schemas.ts";
 
 const fileQuery = z.strictObject({
-  tag: tagField.default("latest"),
+  tag: versionTagField.default("latest"),
   filename: z
     .string()
     .max(255)
@@ -30,18 +40,23 @@ const fileQuery = z.strictObject({
   digest: digestField.describe("The upload fails if the content has a different digest").optional(),
 });
 
+type FileUpload = FastifyRequest<{ Querystring: z.output<typeof fileQuery> }>;
+
+const idempotencyKey = z
+  .string()
+  .regex(/^[ -~]{1,255}$/, "must be 1 to 255 printable ASCII characters")
+  .describe("A request that is repeated with the same key gets the same version");
+
 const uploadParams = z.object({ name: nameField, id: z.string() });
 const uploadResponse = z.object({ id: z.string(), offset: z.int().describe("The number of bytes that are stored") });
-const versionResponses = { 201: versionResponse, ...problemResponses(400, 403, 412, 413, 503, 507) };
+const versionResponses = { 201: versionResponse, ...problemResponses(400, 403, 409, 412, 413, 415, 503, 507) };
 const anyContent = "The body is the content, of any type.";
 
 const contentConfig = { ...transferConfig, documented: rawBody };
 
 export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { uploads, catalog } = deps;
-  const checkCondition = (request: FastifyRequest, name: string): Promise<void> =>
-    catalog.check(name, readCondition(request, undefined));
+  const { uploads } = deps;
   app.put(
     `${base}/:name`,
     {
@@ -52,15 +67,15 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
         description: anyContent,
         params: nameParams,
         querystring: fileQuery,
-        headers: conditionHeaders,
+        headers: conditionHeaders.extend({ "idempotency-key": idempotencyKey.optional() }),
         response: versionResponses,
       },
     },
     async (request, reply) => {
-      const name = authorize(deps, request, "write");
-      await checkCondition(request, name);
-      const blob = await uploads.upload(name, readBody(deps, request), request.query.digest);
-      return createVersion(deps, request, reply, { ...request.query, name, blob });
+      const admitted = await admit(deps, request, request.headers["idempotency-key"]);
+      if (request.headers["upload-offset"] !== undefined) throw partial("Upload-Offset");
+      const blob = await uploads.upload(admitted.name, readFile(deps, request), request.query.digest);
+      return createVersion(deps, request, reply, admitted, blob);
     },
   );
 
@@ -120,13 +135,13 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
             .regex(/^\d{1,15}$/)
             .describe("The upload's current offset"),
         }),
-        response: { 200: uploadResponse, ...problemResponses(400, 403, 404, 409, 413, 503, 507) },
+        response: { 200: uploadResponse, ...problemResponses(400, 403, 404, 409, 413, 415, 503, 507) },
       },
     },
     async (request, reply) => {
       const upload = await find(request);
-      requireOffset(request, upload);
-      await uploads.append(upload, readBody(deps, request), { keepsPartial: true, algorithm: "sha256" });
+      const body = await readNextBody(deps, request, upload);
+      if (body !== undefined) await uploads.append(upload, body, { keepsPartial: true, algorithm: "sha256" });
       return describe(reply, upload);
     },
   );
@@ -141,22 +156,22 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
         description: "Content-Type is that of the file. A body is appended first, and needs Upload-Offset.",
         querystring: fileQuery,
         headers: conditionHeaders,
-        response: { ...versionResponses, ...problemResponses(404, 409) },
+        response: { ...versionResponses, ...problemResponses(404) },
       },
     },
     async (request, reply) => {
+      const [{ id }, { digest }] = [request.params, request.query];
+      const admitted = await admit(deps, request, `upload ${id}`);
+      const completed = await findCompleted(deps, admitted.name, id);
+      if (completed !== undefined && (digest ?? completed.digest) === completed.digest) {
+        await discardBody(deps, request);
+        return createVersion(deps, request, reply, admitted, completed);
+      }
       const upload = await find(request);
-      const [name, { digest }] = [upload.repository, request.query];
-      await checkCondition(request, name);
-      const body = readBody(deps, request);
-      // A repeated request would otherwise append its body twice.
-      if (body.length !== 0) requireOffset(request, upload);
-      await uploads.append(upload, body, { keepsPartial: false, algorithm: algorithmOf(digest) });
-      return createVersion(deps, request, reply, {
-        ...request.query,
-        name,
-        blob: await uploads.complete(upload, digest),
-      });
+      const body = readFile(deps, request).length === 0 ? undefined : await readNextBody(deps, request, upload);
+      if (body !== undefined)
+        await uploads.append(upload, body, { keepsPartial: false, algorithm: algorithmOf(digest) });
+      return createVersion(deps, request, reply, admitted, await uploads.complete(upload, digest, true));
     },
   );
   app.delete(
@@ -177,34 +192,74 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   );
 }
 
-function requireOffset({ headers }: FastifyRequest, { size }: Upload): void {
-  if (headers["upload-offset"] === String(size)) return;
+/**
+ * @returns the request's body, or undefined if the upload has it already
+ * @throws ApiProblem unless it continues the upload
+ */
+async function readNextBody(deps: RouteDeps, request: FastifyRequest, upload: Upload): Promise<Body | undefined> {
+  const [body, offset, { size }] = [readFile(deps, request), Number(request.headers["upload-offset"]), upload];
+  if (offset === size) return body;
+  if (await deps.uploads.endsWith(upload, offset, body)) return undefined;
   const detail = `the upload has ${size} bytes, so a body needs the header Upload-Offset: ${size}`;
   throw artifactProblem("upload-conflict", detail, { members: { offset: size } });
 }
 
+/** @throws ApiProblem if the body is not the file as it is */
+function readFile(deps: RouteDeps, request: FastifyRequest): Body {
+  const { "content-type": type = "", "content-encoding": encoding = "identity" } = request.headers;
+  if (/^multipart\/form-data/i.test(type)) {
+    throw new ApiProblem(
+      "unsupported-media-type",
+      "the body must be the file, not a form; use curl -T FILE instead of -F",
+    );
+  }
+  if (encoding.toLowerCase() !== "identity") {
+    const detail =
+      "the body is stored as it is, so it cannot have a Content-Encoding; send the file without that header";
+    throw new ApiProblem("unsupported-media-type", detail, { headers: { "accept-encoding": "identity" } });
+  }
+  if (request.headers["content-range"] !== undefined) throw partial("Content-Range");
+  return readBody(deps, request);
+}
+
+function partial(header: string): ApiProblem {
+  const fix = `to send a file in parts, start with POST ${base}/NAME/-/uploads`;
+  return new ApiProblem("invalid-request", `this request does not support the header ${header}; ${fix}`);
+}
+
+/** Returns the blob that a resumable upload has become. */
+async function findCompleted({ store, links }: RouteDeps, name: string, id: string): Promise<BlobRef | undefined> {
+  const receipt = idPattern.test(id) ? (await read(store, keys.receipt(id)))?.value : undefined;
+  if (receipt?.repository !== name) return undefined;
+  const link = await read(store, keys.link(name, receipt.digest));
+  return link && (await links.renew(link)) ? { ...link.value, digest: receipt.digest } : undefined;
+}
+
+/** @throws ApiProblem, before the content is read, if the request cannot succeed */
+async function admit(deps: RouteDeps, request: FileUpload, key: string | undefined): Promise<FileRequest> {
+  const [name, condition] = [authorize(deps, request, "write"), readCondition(request, undefined)];
+  const admitted = { name, tag: request.query.tag, condition, author: request.holder, key };
+  await deps.catalog.check(name, condition).catch(async (error: unknown) => {
+    if ((await findByKey(deps, admitted)) === undefined) throw error;
+  });
+  return admitted;
+}
+
 async function createVersion(
   deps: RouteDeps,
-  request: FastifyRequest,
+  { headers, query }: FileUpload,
   reply: FastifyReply,
-  { name, blob, tag, filename }: z.output<typeof fileQuery> & { name: string; blob: BlobRef },
+  admitted: FileRequest,
+  blob: BlobRef,
 ): Promise<VersionResponse> {
-  const given = request.headers["content-type"]?.split(";")[0]?.trim() ?? "";
+  const { name, tag } = admitted;
+  const given = headers["content-type"]?.split(";")[0]?.trim() ?? "";
   // `curl --data-binary` labels everything as a form.
   const mediaType =
     mediaTypePattern.test(given) && !given.endsWith("form-urlencoded") ? given : "application/octet-stream";
-  const title = filename ?? name.slice(name.lastIndexOf("/") + 1);
-  const bytes = await createFileManifest(deps, name, blob, { mediaType, title });
-  const pushed = await deps.catalog.push(name, {
-    bytes,
-    manifest: parseManifest(bytes, imageManifestType),
-    digest: undefined,
-    tags: [tag],
-    condition: readCondition(request, undefined),
-    author: request.holder,
-  });
-  const { digest, record } = pushed;
-  const version = { digest, version: record.version ?? 0, createdAt: pushed.at, createdBy: request.holder };
+  const title = query.filename ?? name.slice(name.lastIndexOf("/") + 1);
+  const { digest, record, version } = await createFileVersion(deps, admitted, blob, { mediaType, title });
+  if (version === undefined) throw new Error("the manifest of an upload is unique, so it gets a version");
   void reply.code(201).headers({ etag: `"${digest}"`, location: `${base}/${name}?version=${version.version}` });
   return renderVersion(name, version, record, [tag]);
 }
