@@ -1418,6 +1418,10 @@ export interface ArtifactsArgs {
   immutableTags?: Input<Input<ArtifactsImmutableTagsItemArgs>[]>;
   /** Storage quotas. A push must fit into every quota that matches its repository. Apply mode: hot. Since 0.1.0. */
   quotas?: Input<Input<ArtifactsQuotasItemArgs>[]>;
+  /** The registries that this one is a pull-through cache for. Apply mode: hot. Since 0.1.0. */
+  upstreams?: Input<Input<ArtifactsUpstreamsItemArgs>[]>;
+  /** The Ollama servers that may pull private models. Apply mode: hot. Since 0.1.0. */
+  ollamaKeys?: Input<Input<ArtifactsOllamaKeysItemArgs>[]>;
   /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Apply mode: hot. Since 0.1.0. */
   externalUrl?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
@@ -1444,6 +1448,36 @@ export interface ArtifactsQuotasItemArgs {
   repositories: Input<Input<string>[]>;
   /** Maximum size of their distinct blobs and incomplete uploads. Pushes beyond it are rejected. Range: 1Mi to 1000Ti. Apply mode: hot. Since 0.1.0. */
   maxSize: Input<string>;
+}
+
+/** A registry whose content is fetched on the first pull, and cached. */
+export interface ArtifactsUpstreamsItemArgs {
+  /** The registry as image names spell it. Its content is cached under this prefix, with `-` in place of `:`. Apply mode: hot. Since 0.1.0. */
+  registry: Input<string>;
+  /** Its URL, without `/v2`. Default: the registry over HTTPS; for docker.io, registry-1.docker.io. Apply mode: hot. Since 0.1.0. */
+  url?: Input<string>;
+  /** User name for the registry. Apply mode: hot. Since 0.1.0. */
+  username?: Input<string>;
+  /** Password or access token for the registry. Every client that may pull from the cache benefits from it. Apply mode: hot. Secret. Since 0.1.0. */
+  password?: Input<string>;
+  /** CA certificates in PEM format to trust for this registry, in addition to the public ones. Apply mode: hot. Since 0.1.0. */
+  caCertificate?: Input<string>;
+  /** The registry's repositories that may be fetched. Default: all. Apply mode: hot. Since 0.1.0. */
+  repositories?: Input<Input<string>[]>;
+  /** Names that stand for this registry's repositories without the prefix, as Docker's `registry-mirrors` needs. In the registry API, they hide local repositories. Apply mode: hot. Since 0.1.0. */
+  unprefixedRepositories?: Input<Input<string>[]>;
+  /** How long a node serves a cached tag before it asks the registry again. Default: "1m". Range: 0s to 30d. Apply mode: hot. Since 0.1.0. */
+  tagTtl?: Input<string>;
+  /** Cached content is evicted if it has not been pulled within this time. Default: "30d". Range: 1s to 36500d. Apply mode: hot. Since 0.1.0. */
+  keepPulledWithin?: Input<string>;
+}
+
+/** An Ollama server that may pull private models. Ollama cannot send a password. */
+export interface ArtifactsOllamaKeysItemArgs {
+  /** The content of the server's `~/.ollama/id_ed25519.pub`. Apply mode: hot. Since 0.1.0. */
+  publicKey: Input<string>;
+  /** The repositories that it may pull: names, or prefixes followed by `*`. Apply mode: hot. Since 0.1.0. */
+  repositories: Input<Input<string>[]>;
 }
 
 /** Where the blocks of artifacts are stored. */

@@ -66,6 +66,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   volumes?: readonly VolumeSpec[];
   /** The S3 bucket that its nodes use, if any, so that network policies allow it. The endpoint defaults to that of AWS. */
   bucket?: (spec: ClusterSpec) => { endpoint?: string | undefined } | undefined;
+  /** The URLs of other servers that its nodes call, so that network policies allow them. */
+  egress?: (spec: ClusterSpec) => readonly string[];
   /** Validation rules for cluster specs and node configs. They run on every system. */
   rules?: readonly Rule<SharedConfig>[];
   /** Validation rules for cluster specs only. */

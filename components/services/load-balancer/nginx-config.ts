@@ -93,6 +93,8 @@ function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: Ba
     ...keepAliveLimit(spec),
     ...clientAddress(spec),
     ...requestIdMap(),
+    // An ingress may have terminated TLS. A client that lies about it misleads only itself.
+    ...block("map $http_x_forwarded_proto $client_scheme", ["https https;", "default $scheme;"]),
     ...credentialMaps(spec),
     ...routeMaps(spec),
     ...poolMaps(spec),

@@ -44,6 +44,8 @@ export function requestHeaders(spec: Pick<ClusterSpec, "monitoring">): string[] 
     "proxy_set_header X-Forwarded-Proto $scheme;",
     "proxy_set_header X-Forwarded-Host $host;",
     "proxy_set_header X-Forwarded-Port $server_port;",
+    // The address as the client has spelled it, for URLs in the response to that client.
+    "proxy_set_header X-Quorumkit-Origin $client_scheme://$http_host;",
     `proxy_set_header Forwarded "";`,
     "proxy_set_header X-Request-Id $answer_request_id;",
     ...traceHeaders(spec),

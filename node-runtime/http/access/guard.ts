@@ -11,7 +11,7 @@ import { boundToLoopback } from "../listeners.ts";
 import { ApiProblem } from "../problem.ts";
 import { BucketTable, toRateLimitKey, tooManyRequests } from "./rate-limits.ts";
 import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
-import { grants, getRequiredPermission, type Access } from "./permissions.ts";
+import { anyPermission, grants, getRequiredPermission, type Access } from "./permissions.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";
 
@@ -197,7 +197,7 @@ export class Guard {
       throw new ApiProblem("forbidden", `the API key ${principal.name} is not allowed from ${request.ip}`);
     }
     const { rbac } = this.#state.settings.security;
-    if (rbac.enabled && !grants(principal.permissions, rbac.roles, required)) {
+    if (rbac.enabled && required !== anyPermission && !grants(principal.permissions, rbac.roles, required)) {
       throw new ApiProblem(
         "forbidden",
         `this request requires the permission ${required}, which ${principal.name} does not have`,

@@ -134,7 +134,14 @@ function readBasicPassword(request: FastifyRequest, authorization: string): stri
 
 export function readCredential(request: FastifyRequest, headers: readonly string[]): PresentedCredential | undefined {
   const { authorization = "" } = request.headers;
-  const text = /^Bearer +(\S+) *$/i.exec(authorization)?.[1] ?? readBasicPassword(request, authorization);
+  const bearer = /^Bearer +(\S+) *$/i.exec(authorization)?.[1];
+  const { unwrapCredential } = request.routeOptions.config;
+  const text =
+    bearer === undefined
+      ? readBasicPassword(request, authorization)
+      : unwrapCredential
+        ? unwrapCredential(request, bearer)
+        : bearer;
   if (text !== undefined) return { text, bearer: true };
   for (const name of headers) {
     const value = request.headers[name];

@@ -7,6 +7,9 @@ export { grants } from "@quorumkit/schema/internal/permissions.ts";
  */
 export type Access = "public" | "anyone" | "data" | "admin";
 
+/** The `config.permission` of a route that every valid credential may use. */
+export const anyPermission = "any";
+
 /** Returns the permission that a request needs, or undefined if it needs none. Data routes need none if `auth` is off. */
 export function getRequiredPermission(access: Access, method: string, auth: boolean): string | undefined {
   if (access === "public" || access === "anyone" || (access === "data" && !auth)) return undefined;

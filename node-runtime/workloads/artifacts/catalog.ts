@@ -1,4 +1,4 @@
-/** Changes the manifests, versions and tags of repositories. No manifest ever refers to something that is missing. */
+/** Changes the manifests, versions and tags of repositories. Outside caches, no manifest refers to something that is missing. */
 import { createHash } from "node:crypto";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Operation } from "../../store/store.ts";
@@ -20,6 +20,7 @@ import {
 } from "./layout.ts";
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
+import { findUpstream } from "./mirror/names.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
 import { isAttachment, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
 import type { Commit } from "./transactions.ts";
@@ -45,6 +46,8 @@ export interface ManifestPush {
   readonly tags: readonly string[];
   readonly condition: Condition;
   readonly author: string | null;
+  /** See `RepositoryRecord.isCache`. */
+  readonly isCache?: true;
   /** See `VersionRecord.request`. */
   readonly request?: string | undefined;
   /** If it finds the result of an earlier attempt, nothing is changed. */
@@ -138,8 +141,9 @@ export class Catalog {
     const earlier = await push.findEarlier?.();
     if (earlier !== undefined) return earlier;
     // Checked twice, so that a rejected manifest is not stored.
+    const references = push.isCache ? [] : manifest.references;
     const checkTags = (): Promise<void> => this.#checkMove(name, tags, digest, condition);
-    await Promise.all([checkTags(), this.#requireAll(name, manifest.references)]);
+    await Promise.all([checkTags(), this.#requireAll(name, references)]);
     await uploads.copyInherited(
       name,
       manifest.references.map((reference) => reference.digest),
@@ -151,14 +155,14 @@ export class Catalog {
       const [existing] = await Promise.all([
         read(store, keys.manifest(name, digest)),
         checkTags(),
-        this.#requireAll(name, [...manifest.references, { ...blob, kind: "blob" }]),
+        this.#requireAll(name, [...references, { ...blob, kind: "blob" }]),
       ]);
       const record = { ...(existing?.value ?? toRecord(manifest, blob)), orphaned: undefined };
       const named = await this.#name(
         name,
         { digest, createdAt: now(), createdBy: push.author, request: push.request },
         record,
-        tags,
+        push,
       );
       const { mediaType, artifactType, subject, annotations } = { ...manifest, ...record };
       const descriptor = { mediaType, digest, size: bytes.length, annotations, ...(artifactType && { artifactType }) };
@@ -260,7 +264,8 @@ export class Catalog {
   }
 
   isImmutable(name: string, tag: string): boolean {
-    return this.#deps.settings().immutableTags?.some((rule) => selectsTag(rule, name, tag)) === true;
+    const { immutableTags = [], upstreams } = this.#deps.settings();
+    return immutableTags.some((rule) => selectsTag(rule, name, tag)) && findUpstream(upstreams, name) === undefined;
   }
 
   #requireMutable(name: string, tag: string): void {
@@ -285,16 +290,17 @@ export class Catalog {
     name: string,
     origin: Omit<VersionRecord, "version">,
     record: ManifestRecord,
-    tags: readonly string[],
+    { tags, isCache }: ManifestPush,
   ): Promise<{ operations: Operation[]; created: VersionRecord | undefined }> {
     const { store } = this.#deps;
     const { digest, createdAt } = origin;
-    const repository = (await read(store, keys.repository(name)))?.value ?? { lastVersion: 0 };
+    const repository = (await read(store, keys.repository(name)))?.value ?? { lastVersion: 0, isCache };
+    if (isCache && !repository.isCache) throw new ApiProblem("conflict", `${name} was pushed to, so it is not a cache`);
     const isNewVersion = record.version === undefined && tags.some((tag) => subjectOfTag(tag) === undefined);
     const lastVersion = repository.lastVersion + Number(isNewVersion);
     const version = isNewVersion ? lastVersion : record.version;
     const operations = [
-      put(keys.repository(name), { ...repository, lastVersion, updatedAt: createdAt }),
+      put(keys.repository(name), { ...repository, lastVersion, updatedAt: createdAt, isCache }),
       put(keys.manifest(name, digest), { ...record, version }),
     ];
     const created = isNewVersion ? { ...origin, version: lastVersion } : undefined;

@@ -9,6 +9,7 @@ import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import { ReverseIndex } from "./reverse-index.ts";
 import { Admission } from "./admission.ts";
+import { Tokens } from "./auth/tokens.ts";
 import type { BlockRef } from "./blocks/block.ts";
 import { Blocks } from "./blocks/blocks.ts";
 import type { Bucket } from "./blocks/bucket.ts";
@@ -34,6 +35,7 @@ import { Scrubber } from "./maintenance/scrubber.ts";
 import { prepareReplica } from "./maintenance/standby.ts";
 import { Sweeper } from "./maintenance/sweeper.ts";
 import { createArtifactMetrics } from "./metrics.ts";
+import { Mirror } from "./mirror/mirror.ts";
 import { Monitor } from "./monitor.ts";
 import { BucketOwnership } from "./ownership.ts";
 import { isAllowedHere } from "./placement.ts";
@@ -110,6 +112,8 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     context.metrics,
   );
   const stopping = new AbortController();
+  const [catalog, tokens] = [new Catalog(parts), new Tokens(base)];
+  const mirror = new Mirror({ ...parts, catalog, stopping: stopping.signal });
   const loops: Loop[] = [];
   let directoryLock: DirectoryLock | undefined;
 
@@ -145,6 +149,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       }
       startLoop("checking the members", () => topology.refresh("stale"));
       startLoop("following the store", (signal) => feed.follow(signal));
+      startLoop("loading the key of tokens", () => tokens.refreshKey());
       startLoop("counting artifacts", () => monitor.refresh());
       startLoop("checking the bucket", () => monitor.checkBucket());
       // Standby regions must receive a restored cluster's identity before a failover, even if it is idle.
@@ -167,6 +172,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       stopping.abort();
       const closed = Promise.all(loops.map((loop) => loop.close()));
       bucket?.close();
+      mirror.close();
       await Promise.all([closed, peers.close()]);
       directoryLock?.release();
     },
@@ -175,7 +181,9 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       artifactRoutes(app, {
         ...parts,
         ...readers,
-        catalog: new Catalog(parts),
+        catalog,
+        tokens,
+        mirror,
         collector,
         scrubber,
         monitor,

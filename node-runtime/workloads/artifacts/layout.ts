@@ -18,6 +18,8 @@ export interface RepositoryRecord {
   readonly lastVersion: number;
   readonly updatedAt: number;
   readonly retention?: RetentionPolicy | undefined;
+  /** Its content comes from an upstream, so it may be evicted, and its manifests may lack their blobs. */
+  readonly isCache?: true | undefined;
 }
 
 export interface TagRecord {

@@ -17,6 +17,7 @@ export function createArtifactMetrics(metrics: Metrics) {
     ]),
     blockReads: byLabel(metrics.counter(definitions.blockReads), "source", ["disk", "cache", "peer", "bucket"]),
     storageErrors: byLabel(metrics.counter(definitions.storageErrors), "operation", ["read", "write"]),
+    upstreamFetches: byLabel(metrics.counter(definitions.upstreamFetches), "result", ["stored", "failed"]),
     pushes: metrics.counter(definitions.pushes),
     corrupted: metrics.counter(definitions.corrupted),
     repaired: metrics.counter(definitions.repaired),

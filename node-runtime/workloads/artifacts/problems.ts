@@ -10,6 +10,8 @@ export const problemCodes = {
   "manifest-blob-not-found": { status: 400, title: "The manifest refers to content that the repository lacks" },
   "placement-denied": { status: 403, title: "This region may not store the content" },
   "storage-quota-exceeded": { status: 403, title: "The content does not fit into a storage quota" },
+  "repository-is-cache": { status: 403, title: "The repository is a cache of an upstream registry" },
+  "upstream-denied": { status: 403, title: "The upstream registry denies access" },
   "repository-not-found": { status: 404, title: "The repository does not exist" },
   "manifest-not-found": { status: 404, title: "The version, tag or manifest does not exist" },
   "blob-not-found": { status: 404, title: "The blob does not exist" },
@@ -20,6 +22,8 @@ export const problemCodes = {
   "not-a-file": { status: 409, title: "The version is not a single file" },
   "block-gone": { status: 410, title: "This region does not have the block" },
   "range-not-satisfiable": { status: 416, title: "The range is outside the content" },
+  // With a 5xx, the load balancer would take healthy nodes out of rotation.
+  "upstream-unavailable": { status: 424, title: "The upstream registry is unavailable" },
   "storage-unavailable": { status: 503, title: "The block storage is unavailable" },
   "content-lost": { status: 503, title: "The content has no intact copy" },
   "insufficient-storage": { status: 507, title: "The node cannot store more" },

@@ -28,6 +28,11 @@ export class ReadView implements Reader {
     return this.#isStale;
   }
 
+  /** Says in the response that it may be outdated for a reason other than the store. */
+  markOutdated(): void {
+    this.#reply.header("x-quorumkit-stale", "true");
+  }
+
   async get(key: string): Promise<Entry | null> {
     const source = this.#source;
     try {
@@ -61,7 +66,7 @@ export class ReadView implements Reader {
 
   #markStale(): void {
     this.#isStale = true;
-    this.#reply.header("x-quorumkit-stale", "true");
+    this.markOutdated();
   }
 }
 

@@ -7,6 +7,7 @@ import { storesAllData } from "./placement.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
+import { getUpstreamUrl } from "./upstreams.ts";
 
 const shape = { name: "artifacts", system, options: artifacts, metrics: artifactMetrics } as const;
 
@@ -17,6 +18,7 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   routes,
   permissions: { "artifacts:pull": "data:read", "artifacts:push": "data:write", "artifacts:delete": "data:write" },
   bucket: ({ artifacts: { storage } }) => (storage.backend === "s3" ? storage.s3 : undefined),
+  egress: ({ artifacts: { upstreams = [] } }) => upstreams.map(getUpstreamUrl),
   rules,
   clusterRules,
   regionOptions: ["artifacts.placement.specificRegions", "artifacts.placement.onPremisesRegions"],

@@ -24,6 +24,11 @@ export const artifactMetrics = {
     "Uploads that this node rejected, by reason (size, digest, disk, placement, quota).",
     ["reason"],
   ),
+  upstreamFetches: counter(
+    "artifact_upstream_fetches_total",
+    "Manifests and blobs that this node has requested from upstream registries, by result (stored, failed).",
+    ["result"],
+  ),
   blockReads: counter(
     "artifact_block_reads_total",
     "Verified blocks that this node read, by source (disk, cache, peer, bucket).",

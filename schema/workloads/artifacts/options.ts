@@ -13,6 +13,7 @@ import {
 } from "../../kit/string-formats.ts";
 import { matching } from "../../kit/matching.ts";
 import { immutableTags, tagRetention } from "./tag-options.ts";
+import { upstream } from "./upstreams.ts";
 
 const placementOption = (description: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
@@ -236,6 +237,28 @@ const quota = section(
   },
 );
 
+const ollamaKey = section(
+  { title: "Ollama key", description: "An Ollama server that may pull private models. Ollama cannot send a password." },
+  {
+    publicKey: option(
+      matching(
+        /^ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI[A-Za-z0-9+/]{43}(?: [ -~]*)?\n?$/,
+        "a public key that starts with ssh-ed25519",
+      ),
+      {
+        description: "The content of the server's `~/.ollama/id_ed25519.pub`.",
+        apply: "hot",
+        example: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
+      },
+    ),
+    repositories: option(requiredRepositoryPatterns(), {
+      description: "The repositories that it may pull: names, or prefixes followed by `*`.",
+      apply: "hot",
+      example: ["models/*"],
+    }),
+  },
+);
+
 export const artifacts = section(
   { title: "Artifacts", description: "The workload of system maif: an artifact store and OCI registry." },
   {
@@ -287,6 +310,15 @@ export const artifacts = section(
       description: "Storage quotas. A push must fit into every quota that matches its repository.",
       apply: "hot",
       example: [{ repositories: ["team-a/*"], max_size: "100Gi" }],
+    }),
+    upstreams: option(z.array(upstream).max(64).optional(), {
+      description: "The registries that this one is a pull-through cache for.",
+      apply: "hot",
+      example: [{ registry: "docker.io" }],
+    }),
+    ollamaKeys: option(z.array(ollamaKey).max(1_000).optional(), {
+      description: "The Ollama servers that may pull private models.",
+      apply: "hot",
     }),
     externalUrl: option(httpUrl().optional(), {
       description:

@@ -1,9 +1,10 @@
 /** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
-import { checkEach, type Rule, violationIf } from "../../rules/rule.ts";
+import { checkEach, checkUnique, type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 import { hasKeepOption } from "./tag-options.ts";
+import { getCachePrefix, getUpstreamUrl } from "./upstreams.ts";
 
 const exampleTags = { repositories: ["*"], tags: ["pr-*"] };
 const placementOptions = ["sensitiveData", "publicData", "cachedData", "complianceData"] as const;
@@ -138,6 +139,59 @@ export const rules: readonly Rule<SharedConfig>[] = [
         }),
       ),
     counterexample: { artifacts: { retention: { tags: [exampleTags] } } },
+  },
+  {
+    id: "upstreams-are-valid",
+    severity: "error",
+    description: "Each upstream needs its own registry, a URL without /v2, and both username and password or neither.",
+    reads: ["artifacts.upstreams"],
+    check: ({ artifacts: { upstreams = [] } }) => [
+      ...checkUnique("artifacts.upstreams", upstreams, "registry", (name) => `the registry ${name} is listed twice`),
+      ...checkEach("artifacts.upstreams", upstreams, (upstream) => [
+        ...violationIf((upstream.username === undefined) !== (upstream.password === undefined), {
+          path: upstream.username === undefined ? "username" : "password",
+          message: "username and password must be set together",
+          want: "both or neither",
+        }),
+        ...violationIf(upstream.url !== undefined && getUpstreamUrl(upstream).endsWith("/v2"), {
+          path: "url",
+          message: "the node appends /v2 itself",
+          want: "the URL without /v2",
+        }),
+      ]),
+    ],
+    counterexample: { artifacts: { upstreams: [{ registry: "docker.io", username: "acme" }] } },
+  },
+  {
+    id: "upstream-credentials-stay-private",
+    severity: "warning",
+    description: "An upstream with a credential should require authentication, or limit what it fetches.",
+    reads: ["artifacts.upstreams", "artifacts.publicRepositories", "security.auth.enabled"],
+    check: ({ artifacts: { upstreams = [], publicRepositories }, security }) =>
+      checkEach("artifacts.upstreams", upstreams, (upstream) => {
+        const prefix = getCachePrefix(upstream);
+        const isPublic = publicRepositories.some((each) => each.endsWith("*") && prefix.startsWith(each.slice(0, -1)));
+        const isOpen = upstream.password !== undefined && upstream.repositories === undefined;
+        return violationIf(isOpen && (isPublic || !security.auth.enabled), {
+          path: "repositories",
+          message: `clients without a credential can pull everything that this account can pull from ${upstream.registry}`,
+          want: "the repositories that everyone may pull",
+        });
+      }),
+    counterexample: { artifacts: { upstreams: [{ registry: "docker.io", username: "acme", password: "example" }] } },
+  },
+  {
+    id: "external-url-has-no-path",
+    severity: "error",
+    description: "artifacts.external_url must have no path, because registry clients cannot use one.",
+    reads: ["artifacts.externalUrl"],
+    check: ({ artifacts: { externalUrl = "" } }) =>
+      violationIf(/\/\/[^/]+\/./.test(externalUrl), {
+        path: "artifacts.externalUrl",
+        message: "registry clients cannot use a URL with a path",
+        want: "the scheme, host and port only",
+      }),
+    counterexample: { artifacts: { external_url: "https://registry.example.com/v2/" } },
   },
 ];
 

@@ -236,6 +236,7 @@ function egressFlows(layout: Layout): Flow[] {
     ...(egressNetworks.length === 0 ? [] : [networks]),
     ...receiverFlows(layout),
     ...bucketFlows(layout),
+    ...workloadFlows(layout),
     ...tracingFlows(layout),
   ];
 }
@@ -261,11 +262,24 @@ function tracingFlows(layout: Layout): Flow[] {
 }
 
 function receiverFlows(layout: Layout): Flow[] {
-  const destinations = listAlertReceivers(layout).flatMap(({ url }) => toServiceDestinations(layout, url));
-  const [first, ...alsoTo] = new Map(destinations.map((each) => [JSON.stringify(each), each])).values();
+  const urls = listAlertReceivers(layout).map(({ url }) => url);
+  const [first, ...alsoTo] = listDistinctDestinations(layout, urls);
   if (first === undefined) return [];
   const description = "Alertmanager sends notifications to its receivers";
   return [{ name: "alert-receivers", description, from: [{ pods: ["alertmanager"] }], ...first, alsoTo }];
+}
+
+function workloadFlows(layout: Layout): Flow[] {
+  const urls = getWorkload(layout.spec.system).egress?.(layout.spec) ?? [];
+  const [first, ...alsoTo] = listDistinctDestinations(layout, urls);
+  if (first === undefined) return [];
+  const description = "nodes reach the servers that the workload fetches from";
+  return [{ name: "workload-egress", description, from: [{ pods: nodeComponents(layout) }], ...first, alsoTo }];
+}
+
+function listDistinctDestinations(layout: Layout, urls: readonly string[]): Destination[] {
+  const destinations = urls.flatMap((url) => toServiceDestinations(layout, url));
+  return [...new Map(destinations.map((each) => [JSON.stringify(each), each])).values()];
 }
 
 const amazonS3 = "https://s3.amazonaws.com";

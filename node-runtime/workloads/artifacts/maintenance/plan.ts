@@ -1,9 +1,11 @@
 /** Reads a repository, and decides what garbage collection removes from it. It changes nothing. */
+import { parseDuration } from "@quorumkit/schema";
 import type { TagRule } from "@quorumkit/schema/internal/workloads/artifacts/tag-options.ts";
 import type { ArtifactContext } from "../context.ts";
 import { type Key, keys, type LinkRecord, type ManifestRecord, read, readAll, scan } from "../layout.ts";
 import type { Stored, TagRecord, VersionRecord } from "../layout.ts";
 import type { Links } from "../links.ts";
+import { findUpstream } from "../mirror/names.ts";
 import { isAttachment, selectsTag, subjectOfTag } from "../tags.ts";
 import { findUnreachable } from "./reachability.ts";
 import { findExpiredTags, type TagUse } from "./tag-retention.ts";
@@ -45,10 +47,16 @@ export async function planCollection(deps: PlanDeps, name: string, rules: readon
   const uses = listTagUses(deps, repository, pullsSince?.value ?? now());
   const immutable = settings().immutableTags ?? [];
   const mutable = uses.filter(({ tag }) => !immutable.some((rule) => selectsTag(rule, name, tag)));
+  const cache = record?.value.isCache ? findUpstream(settings().upstreams, name) : undefined;
   const expired = findExpiredTags(
-    rules.map((rule) => ({ ...rule, matches: mutable.filter(({ tag }) => selectsTag(rule, name, tag)) })),
+    cache === undefined
+      ? rules.map((rule) => ({ ...rule, matches: mutable.filter(({ tag }) => selectsTag(rule, name, tag)) }))
+      : [{ keepPulledWithin: cache.keepPulledWithin, matches: uses }],
     now(),
   );
+  const cachedSince = cache === undefined ? Infinity : now() - parseDuration(cache.keepPulledWithin);
+  const isInUse = (link: LinkRecord): boolean =>
+    deps.links.isProtected(link) || deps.links.getLatestUse(link) >= cachedSince;
   const remaining = [...tags].filter(([tag]) => !expired.has(tag));
   const tagged = new Set(remaining.flatMap(([, tag]) => (isAttachment(tag) ? [] : [tag.digest])));
   const attachments = remaining.flatMap(([tag, target]) =>
@@ -65,8 +73,8 @@ export async function planCollection(deps: PlanDeps, name: string, rules: readon
       versions: repository.versions,
       tagged,
       attachments,
-      links: new Map([...links].map(([digest, { value }]) => [digest, held(digest) || deps.links.isProtected(value)])),
-      retention: record?.value.retention ?? settings().retention,
+      links: new Map([...links].map(([digest, { value }]) => [digest, held(digest) || isInUse(value)])),
+      retention: cache === undefined ? (record?.value.retention ?? settings().retention) : { maxAge: "0s" },
     },
     now(),
   );

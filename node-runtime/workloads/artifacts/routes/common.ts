@@ -2,6 +2,7 @@
 import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { readStreamedBody } from "../../../http/streamed-body.ts";
+import type { Tokens } from "../auth/tokens.ts";
 import type { ArtifactContext } from "../context.ts";
 import { keys, type Reader, type RepositoryRecord } from "../layout.ts";
 import { list, type Listing, type ListOptions } from "../listings.ts";
@@ -10,6 +11,8 @@ import { matchesAny, parseName } from "../input/names.ts";
 import type { Links } from "../links.ts";
 import type { Collector } from "../maintenance/collector.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
+import type { Mirror } from "../mirror/mirror.ts";
+import { findUpstream, resolveName } from "../mirror/names.ts";
 import type { Monitor } from "../monitor.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
@@ -23,6 +26,8 @@ export interface RouteDeps extends ArtifactContext {
   readonly links: Links;
   readonly uploads: Uploads;
   readonly catalog: Catalog;
+  readonly tokens: Tokens;
+  readonly mirror: Mirror;
   readonly storageQuotas: StorageQuotas;
   readonly signer: UrlSigner;
   readonly collector: Collector;
@@ -36,10 +41,20 @@ export const deleteConfig: FastifyContextConfig = { basicAuth: true, permission:
 /** For requests that take as long as the content needs. They are authorized once, when they start. */
 export const transferConfig: FastifyContextConfig = { ...writeConfig, untimed: true };
 
-export function readConfig({ settings }: RouteDeps): FastifyContextConfig {
-  const allowsAnonymous = ({ params }: FastifyRequest): boolean => {
-    const { name } = params as { name?: string };
-    return name !== undefined && matchesAny(settings().publicRepositories, name);
+/** Returns the repository that the path stands for, without validating it. */
+export function getRepository(
+  { settings }: RouteDeps,
+  { params, query, routeOptions }: FastifyRequest,
+): string | undefined {
+  const { name } = params as { name?: string };
+  if (name === undefined || routeOptions.url?.startsWith("/v2/") !== true) return name;
+  return resolveName(settings().upstreams, name, (query as { ns?: unknown }).ns);
+}
+
+export function readConfig(deps: RouteDeps): FastifyContextConfig {
+  const allowsAnonymous = (request: FastifyRequest): boolean => {
+    const name = getRepository(deps, request);
+    return name !== undefined && matchesAny(deps.settings().publicRepositories, name);
   };
   return { basicAuth: true, permission: "artifacts:pull", readsReplica: true, rateLimit: "delayed", allowsAnonymous };
 }
@@ -67,10 +82,19 @@ export function listRepositories(
 
 /**
  * @returns the repository in the path
- * @throws ApiProblem if it is not valid, or the credential is limited to others
+ * @throws ApiProblem if it is not valid, or the credential is limited to others, or the request pushes to a cache
  */
 export function authorize(deps: RouteDeps, request: FastifyRequest, action: "read" | "write"): string {
-  const name = parseName((request.params as { name: string }).name);
+  const name = parseName(getRepository(deps, request) ?? "");
+  const upstream = findUpstream(deps.settings().upstreams, name);
+  if (
+    upstream !== undefined &&
+    request.routeOptions.config.permission === "artifacts:push" &&
+    request.method !== "GET"
+  ) {
+    const detail = `${name} is a cache of ${upstream.registry} (artifacts.upstreams), so it takes no pushes`;
+    throw artifactProblem("repository-is-cache", detail);
+  }
   if (action === "read" ? mayRead(deps, request, name) : isWithinLimits(request, name)) return name;
   const allowed = request.holderLimits?.repositories.join(", ");
   throw new ApiProblem("forbidden", `this credential is only for the repositories ${allowed}`);

@@ -1,7 +1,7 @@
 /** Sends a blob, with ranges and conditions. */
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
-import type { BlobRef } from "../content.ts";
+import type { BlobRef, Content } from "../content.ts";
 import { parseRange } from "../input/range.ts";
 import { isAllowedHere, placementDenied } from "../placement.ts";
 import type { ReadView } from "../read-view.ts";
@@ -20,7 +20,7 @@ const inertHeaders = { "x-content-type-options": "nosniff", "content-security-po
 
 /** A failure after the first block closes the connection, so the client gets fewer bytes but no wrong ones. */
 export async function sendBlob(
-  { content, config, settings, metrics }: RouteDeps,
+  { content, config, settings, metrics }: Omit<RouteDeps, "content"> & { content: Pick<Content, "getCached" | "read"> },
   request: FastifyRequest,
   reply: FastifyReply,
   { view, blob, ...download }: Download,

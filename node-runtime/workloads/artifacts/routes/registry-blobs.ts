@@ -3,7 +3,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { idPattern } from "../blocks/block.ts";
 import { algorithmOf, isDigest, isName, matchesAny, parseDigest } from "../input/names.ts";
 import { parseContentRange } from "../input/range.ts";
-import { keys, type LinkRecord, read, type Stored } from "../layout.ts";
+import { keys, read } from "../layout.ts";
+import type { Source } from "../mirror/mirror.ts";
 import { acceptsClass, classOfRepository } from "../placement.ts";
 import { artifactProblem, blobNotFound, hasCode } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
@@ -20,6 +21,7 @@ import {
   writeConfig,
 } from "./common.ts";
 import { sendBlob } from "./download.ts";
+import { createDownloadQuery } from "./registry-auth.ts";
 import { hidden, type RegistryRequest, renewLink } from "./registry-support.ts";
 
 const blobUrl = "/v2/:name/blobs/:digest";
@@ -35,11 +37,19 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const [name, digest] = [authorize(deps, request, "read"), parseDigest(request.params.digest)];
       const view = views.open(reply);
       const link = await read(view, keys.link(name, digest));
-      if (link === undefined || (request.method === "HEAD" && !(await mayBeSkipped(deps, view, digest, link)))) {
+      // Ollama fails without a Location, even if the status is 200.
+      const location = `/v2/${name}/blobs/${digest}${createDownloadQuery(deps, request, name)}`;
+      const headers = { "content-type": "application/octet-stream", "docker-content-digest": digest, location };
+      const isMissing = link === undefined || (await deps.monitor.isLost(view, digest, link.value.class));
+      const source = isMissing ? await deps.mirror.find(view, name) : undefined;
+      if (source !== undefined) {
+        await sendFromUpstream(deps, request, reply, { source, view, etag: digest, headers });
+        return;
+      }
+      // A client does not upload a blob whose HEAD succeeds. For a lost blob, the upload is the repair.
+      if (link === undefined || (request.method === "HEAD" && (isMissing || !(await renewLink(deps, view, link))))) {
         throw blobNotFound(name, digest);
       }
-      // Ollama fails without a Location, even if the status is 200.
-      const headers = { "content-type": "application/octet-stream", ...blobHeaders(name, digest) };
       await sendBlob(deps, request, reply, { view, blob: { digest, ...link.value }, etag: digest, headers });
     },
   });
@@ -112,14 +122,29 @@ async function isCompleted(deps: RouteDeps, { params, query }: FastifyRequest<Re
   );
 }
 
-/** A client does not upload a blob whose HEAD succeeds. For a lost blob, the upload is the repair. */
-async function mayBeSkipped(
+/** Only a whole blob is sent while it arrives, because a range would be complete before the digest is verified. */
+async function sendFromUpstream(
   deps: RouteDeps,
-  view: ReadView,
-  digest: string,
-  link: Stored<LinkRecord>,
-): Promise<boolean> {
-  return !(await deps.monitor.isLost(view, digest, link.value.class)) && renewLink(deps, view, link);
+  request: FastifyRequest,
+  reply: FastifyReply,
+  { source, ...download }: { source: Source; view: ReadView; etag: string; headers: Record<string, string> },
+): Promise<void> {
+  const { mirror, config, settings } = deps;
+  const [digest, dataClass] = [download.etag, classOfRepository(config(), source.name)];
+  const declared = request.method === "HEAD" ? await mirror.measureBlob(source, digest) : undefined;
+  if (declared !== undefined) {
+    await sendBlob(deps, request, reply, { ...download, blob: { digest, size: declared, class: dataClass } });
+    return;
+  }
+  const fill = await mirror.fillBlob(source, digest);
+  const { size = 0 } = fill;
+  if (size <= settings().blockSize || request.headers.range !== undefined) {
+    await sendBlob(deps, request, reply, { ...download, blob: await fill.stored });
+    return;
+  }
+  await fill.admitted;
+  const content = { getCached: () => undefined, read: () => fill.read(deps) };
+  await sendBlob({ ...deps, content }, request, reply, { ...download, blob: { digest, size, class: dataClass } });
 }
 
 /** A path without a host is correct behind any proxy. */

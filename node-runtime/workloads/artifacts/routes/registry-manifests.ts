@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { maxTagsPerTransaction } from "../catalog.ts";
 import { imageIndexType, maxManifestBytes, parseManifest } from "../input/manifest.ts";
-import { isTag, parseDigest, parseTag } from "../input/names.ts";
+import { isDigest, isTag, parseDigest, parseTag } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
 import { list, requireRepository } from "../listings.ts";
 import { artifactProblem, manifestNotFound } from "../problems.ts";
@@ -11,10 +11,12 @@ import { authorize, deleteConfig, readBody, readCondition, readConfig, type Rout
 import { sendBlob } from "./download.ts";
 import { hidden, readPage, type RegistryRequest, sendJson } from "./registry-support.ts";
 
+/** Docker Hub and distribution reject larger pages. */
+const maxUpstreamTags = 1_000;
 const manifestUrl = "/v2/:name/manifests/:reference";
 
 export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
-  const { catalog, links, views } = deps;
+  const { catalog, links, mirror, views } = deps;
   const config = readConfig(deps);
   app.route<RegistryRequest>({
     ...hidden(config),
@@ -25,6 +27,8 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const { reference } = request.params;
       const view = views.open(reply);
       const notFound = (): ApiProblem => manifestNotFound(name, `manifest ${reference.slice(0, 200)}`);
+      const source = isTag(reference) || isDigest(reference) ? await mirror.find(view, name) : undefined;
+      if (source !== undefined) await mirror.ensureManifest(view, source, reference);
       const tag = isTag(reference) ? await read(view, keys.tag(name, reference)) : undefined;
       const digest = reference.includes(":") ? parseDigest(reference) : tag?.value.digest;
       const manifest = digest === undefined ? undefined : await read(view, keys.manifest(name, digest));
@@ -73,9 +77,25 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
     else await catalog.deleteTag(name, readCondition(request, parseTag(reference)));
     return reply.code(202).send();
   });
-  app.get("/v2/:name/tags/list", hidden(config), async (request, reply) => {
+}
+
+export function listRoutes(app: FastifyInstance, deps: RouteDeps): void {
+  const { mirror, views } = deps;
+  const config = readConfig(deps);
+  app.get<RegistryRequest>("/v2/:name/tags/list", hidden(config), async (request, reply) => {
     const name = authorize(deps, request, "read");
     const [view, page] = [views.open(reply), readPage(request)];
+    const source = await mirror.find(view, name);
+    const query = new URLSearchParams({
+      n: String(Math.min(page.limit, maxUpstreamTags)),
+      ...(page.after && { last: page.after }),
+    });
+    const upstream = source && (await mirror.list(view, source, `tags/list?${query.toString()}`));
+    if (upstream !== undefined) {
+      const tags = [upstream.document["tags"]].flat().filter(isTag);
+      const last = upstream.hasMore ? (tags.at(-1) ?? null) : null;
+      return sendJson(page.link(reply, `/v2/${name}/tags/list`, last), { name: request.params.name, tags });
+    }
     const { items, next } = await list(view, keys.tag(name), page);
     if (items.size === 0) await requireRepository(view, name);
     return sendJson(page.link(reply, `/v2/${name}/tags/list`, next), { name, tags: [...items.keys()] });
@@ -83,8 +103,15 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
   app.get<RegistryRequest>("/v2/:name/referrers/:digest", hidden(config), async (request, reply) => {
     const [name, digest] = [authorize(deps, request, "read"), parseDigest(request.params.digest)];
     const [artifactType] = [request.query["artifactType"] ?? []].flat().filter((type) => type !== "");
-    const page = readPage(request);
-    const { items, next } = await list(views.open(reply), keys.referrer(name, digest), {
+    const [view, page] = [views.open(reply), readPage(request)];
+    const source = await mirror.find(view, name);
+    const upstream = source && (await mirror.list(view, source, `referrers/${digest}`));
+    if (source !== undefined && upstream !== undefined) {
+      if (upstream.hasMore)
+        throw source.client.fail("has more than one page of referrers, which the cache cannot list");
+      return sendJson(reply, upstream.document, imageIndexType);
+    }
+    const { items, next } = await list(view, keys.referrer(name, digest), {
       ...page,
       filter: (_digest, referrer) => artifactType === undefined || referrer.artifactType === artifactType,
     });

@@ -1,12 +1,14 @@
 /** The OCI distribution API: its error format, and the routes that belong to no repository. */
 import type { FastifyInstance, FastifyReply } from "fastify";
+import { anyPermission } from "../../../http/access/permissions.ts";
 import { reportError } from "../../../http/error-handlers.ts";
 import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
 import type { problemCodes } from "../problems.ts";
 import { acceptStreams } from "../../../http/streamed-body.ts";
 import { listRepositories, readConfig, type RouteDeps } from "./common.ts";
+import { acceptTokens, createChallenge, tokenRoutes } from "./registry-auth.ts";
 import { blobRoutes } from "./registry-blobs.ts";
-import { manifestRoutes } from "./registry-manifests.ts";
+import { listRoutes, manifestRoutes } from "./registry-manifests.ts";
 import { hidden, readPage, sendJson } from "./registry-support.ts";
 
 /** The registry's code, and its status if that differs. */
@@ -28,6 +30,7 @@ const registryCodes: Partial<Record<ProblemCode | keyof typeof problemCodes, rea
   "immutable-tag": ["DENIED"],
   "precondition-failed": ["DENIED"],
   "not-primary": ["DENIED"],
+  "upstream-unavailable": ["UNAVAILABLE"],
   // Docker would retry a 507 five times, each time with the whole layer.
   "insufficient-storage": ["DENIED", 403],
 };
@@ -39,7 +42,7 @@ const codesByStatus: Readonly<Record<number, string>> = {
   500: "UNKNOWN",
 };
 
-function sendRegistryError(problem: ApiProblem, reply: FastifyReply): FastifyReply {
+function sendRegistryError(deps: RouteDeps, problem: ApiProblem, reply: FastifyReply): FastifyReply {
   const fallback = codesByStatus[problem.statusCode] ?? (problem.statusCode > 500 ? "UNAVAILABLE" : "UNSUPPORTED");
   const [code, status = problem.statusCode] = registryCodes[problem.code as ProblemCode] ?? [fallback];
   const isChallenge = status === 401;
@@ -47,25 +50,32 @@ function sendRegistryError(problem: ApiProblem, reply: FastifyReply): FastifyRep
     isChallenge && !/known|expired/.test(problem.message) ? "log in with an API key as the password" : problem.message;
   void reply
     .code(status)
-    .headers({ ...problem.headers, ...(isChallenge && { "www-authenticate": 'Basic realm="maif"' }) });
+    .headers({ ...problem.headers, ...(isChallenge && { "www-authenticate": createChallenge(deps, reply.request) }) });
   return sendJson(reply, { errors: [{ code, message, detail: { code: problem.code, ...problem.members } }] });
 }
 
 export function registryRoutes(app: FastifyInstance, deps: RouteDeps): void {
   acceptStreams(app);
+  acceptTokens(app, deps);
   const withVersion = (reply: FastifyReply): FastifyReply =>
     reply.header("docker-distribution-api-version", "registry/2.0");
-  app.setErrorHandler((error, request, reply) => sendRegistryError(reportError(error, request), withVersion(reply)));
+  app.setErrorHandler((error, request, reply) =>
+    sendRegistryError(deps, reportError(error, request), withVersion(reply)),
+  );
   const config = readConfig(deps);
   for (const url of ["/v2", "/v2/"])
-    app.get(url, hidden(config), (_request, reply) => sendJson(withVersion(reply), {}));
+    app.get(url, hidden({ ...config, permission: anyPermission }), (_request, reply) =>
+      sendJson(withVersion(reply), {}),
+    );
   app.get("/v2/_catalog", hidden(config), async (request, reply) => {
     const page = readPage(request);
     const { items, next } = await listRepositories(deps, request, deps.views.open(reply), page);
     return sendJson(page.link(reply, "/v2/_catalog", next), { repositories: [...items.keys()] });
   });
+  tokenRoutes(app, deps);
   blobRoutes(app, deps);
   manifestRoutes(app, deps);
+  listRoutes(app, deps);
   app.all("/v2/*", hidden({ basicAuth: true, readsReplica: true }), ({ method }) => {
     throw new ApiProblem("not-found", `the registry API has no such route for ${method}`);
   });

@@ -1,0 +1,234 @@
+/** The pull-through cache. It stores what it fetches like a push, in a repository whose name starts with the upstream's. */
+import { createHash } from "node:crypto";
+import { isMap, parseDuration } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { getCachePrefix } from "@quorumkit/schema/internal/workloads/artifacts/upstreams.ts";
+import { LRUCache } from "lru-cache";
+import { ApiProblem } from "../../../http/problem.ts";
+import { StoreError } from "../../../store/errors.ts";
+import type { Catalog } from "../catalog.ts";
+import type { ArtifactContext } from "../context.ts";
+import { parseManifest } from "../input/manifest.ts";
+import { algorithmOf, isDigest, matchesAny } from "../input/names.ts";
+import { keys, read } from "../layout.ts";
+import { blobNotFound, hasCode, manifestNotFound } from "../problems.ts";
+import type { ReadView } from "../read-view.ts";
+import type { Uploads } from "../uploads.ts";
+import { BlobFill } from "./blob-fill.ts";
+import { findUpstream } from "./names.ts";
+import { UpstreamClient, type UpstreamResponse } from "./upstream-client.ts";
+
+interface MirrorDeps extends ArtifactContext {
+  readonly catalog: Catalog;
+  readonly uploads: Uploads;
+  readonly stopping: AbortSignal;
+}
+
+/** A cached repository. */
+export interface Source {
+  readonly name: string;
+  /** Its name in the upstream. */
+  readonly remote: string;
+  readonly client: UpstreamClient;
+}
+
+/** A client that can get a cached response should not wait long for a newer one. */
+const timeouts = { cached: 5_000, uncached: 25_000 };
+/** After a failure, cached tags are served without asking for this long. */
+const holdOffMilliseconds = 10_000;
+/** A fill continues after its clients have left, so nothing else limits their number. */
+const maxFills = 128;
+const unconditional = { ifMatch: undefined, ifNoneMatch: undefined, tag: undefined };
+
+export class Mirror {
+  readonly #deps: MirrorDeps;
+  /** By registry. */
+  readonly #clients = new Map<string, UpstreamClient>();
+  readonly #failedAt = new WeakMap<UpstreamClient, number>();
+  /** When each tag was last confirmed, by its key. */
+  readonly #checkedAt = new LRUCache<string, number>({ max: 10_000 });
+  /** Concurrent pulls share one fetch. */
+  readonly #manifests = new Map<string, Promise<void>>();
+  readonly #fills = new Map<string, Promise<BlobFill>>();
+
+  constructor(deps: MirrorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Undefined unless the repository may be fetched. One that was pushed before it got an upstream stays as it is. */
+  async find(view: ReadView, name: string): Promise<Source | undefined> {
+    const { settings, config } = this.#deps;
+    const options = findUpstream(settings().upstreams, name);
+    if (options === undefined) return undefined;
+    const remote = name.slice(getCachePrefix(options).length);
+    if (!matchesAny(options.repositories ?? ["*"], remote)) return undefined;
+    const repository = await read(view, keys.repository(name));
+    if (repository !== undefined && repository.value.isCache !== true) return undefined;
+    let client = this.#clients.get(options.registry);
+    if (client?.options !== options) {
+      client?.close();
+      client = new UpstreamClient(options, config().network);
+      this.#clients.set(options.registry, client);
+    }
+    return { name, remote, client };
+  }
+
+  /**
+   * Fetches a manifest unless the cache has a current one. If that fails, a cached one is served as stale.
+   * @param reference a valid tag or digest
+   * @throws ApiProblem, StoreError
+   */
+  async ensureManifest(view: ReadView, source: Source, reference: string): Promise<void> {
+    const { name, client } = source;
+    const key: string = isDigest(reference) ? keys.manifest(name, reference) : keys.tag(name, reference);
+    const cached = await read<{ digest?: string }>(view, key);
+    const checkedAt = isDigest(reference) ? Infinity : (this.#checkedAt.get(key) ?? -Infinity);
+    if (cached !== undefined && performance.now() - checkedAt < parseDuration(client.options.tagTtl)) return;
+    const fetch = async (): Promise<void> => {
+      await this.#fetchManifest(source, reference, cached?.value.digest);
+      this.#checkedAt.set(key, performance.now());
+    };
+    await this.#withFallback(view, source, cached !== undefined, () => share(this.#manifests, key, fetch));
+  }
+
+  /**
+   * Returns a list of tags or referrers from the upstream, and whether more follow. Undefined if the cache must do.
+   * @throws ApiProblem
+   */
+  async list(
+    view: ReadView,
+    source: Source,
+    path: string,
+  ): Promise<{ document: Record<string, unknown>; hasMore: boolean } | undefined> {
+    const { name, remote, client } = source;
+    return this.#withFallback(view, source, (await view.get(keys.repository(name))) !== null, async () => {
+      const response = await client.send("GET", remote, path, AbortSignal.timeout(timeouts.uncached));
+      if (response === undefined) throw new ApiProblem("not-found", `the upstream has no such list for ${remote}`);
+      const document = parseJson((await client.readDocument(response)).toString());
+      if (!isMap(document)) throw client.fail("has sent a list that is not valid");
+      return { document, hasMore: response.headers["link"] !== undefined };
+    });
+  }
+
+  /**
+   * Returns the size of a blob in the upstream.
+   * @throws ApiProblem
+   */
+  async measureBlob({ name, remote, client }: Source, digest: string): Promise<number | undefined> {
+    const response = await client.send("HEAD", remote, `blobs/${digest}`, AbortSignal.timeout(timeouts.uncached));
+    if (response === undefined) throw blobNotFound(name, digest);
+    await response.body.dump();
+    return getLength(response);
+  }
+
+  /**
+   * Starts to fetch a blob, or joins the running fetch.
+   * @throws ApiProblem
+   */
+  fillBlob(source: Source, digest: string): Promise<BlobFill> {
+    const key = keys.link(source.name, digest);
+    const running = this.#fills.get(key);
+    if (running !== undefined) return running;
+    if (this.#fills.size >= maxFills) {
+      const headers = { "retry-after": "5" };
+      throw new ApiProblem("too-many-requests", `this node is already fetching ${maxFills} blobs`, { headers });
+    }
+    const fill = this.#startFill(source, digest);
+    this.#fills.set(key, fill);
+    void fill
+      .then(({ stored }) => stored)
+      .catch((error: unknown) => {
+        this.#noteFailure(source, error);
+      })
+      .finally(() => this.#fills.delete(key));
+    return fill;
+  }
+
+  close(): void {
+    for (const client of this.#clients.values()) client.close();
+  }
+
+  async #startFill({ name, remote, client }: Source, digest: string): Promise<BlobFill> {
+    const { uploads, metrics, stopping } = this.#deps;
+    const response = await client.send("GET", remote, `blobs/${digest}`, stopping);
+    if (response === undefined) throw blobNotFound(name, digest);
+    return new BlobFill({ chunks: client.stream(response), length: getLength(response) }, async (body) => {
+      try {
+        const blob = await uploads.upload(name, body, digest);
+        metrics.upstreamFetches.stored.inc();
+        return blob;
+      } catch (error) {
+        response.body.on("error", () => undefined).destroy();
+        throw hasCode(error, "invalid-digest") ? client.fail(`has sent wrong content for ${digest}`, error) : error;
+      }
+    });
+  }
+
+  /** @param cached the digest that the tag has in the cache */
+  async #fetchManifest({ name, remote, client }: Source, reference: string, cached: string | undefined): Promise<void> {
+    const { catalog, metrics } = this.#deps;
+    const signal = AbortSignal.timeout(cached === undefined ? timeouts.uncached : timeouts.cached);
+    const send = (method: "GET" | "HEAD"): Promise<UpstreamResponse | undefined> =>
+      client.send(method, remote, `manifests/${reference}`, signal);
+    // Docker Hub does not count a HEAD against its pull limit.
+    const head = cached === undefined ? undefined : await send("HEAD");
+    await head?.body.dump();
+    if (head !== undefined && head.headers["docker-content-digest"] === cached) return;
+    const response = await send("GET");
+    if (response === undefined) {
+      // An outage must not bring back a tag that the upstream has deleted.
+      if (cached !== undefined) await catalog.deleteTag(name, { ...unconditional, tag: reference });
+      throw manifestNotFound(name, `manifest ${reference}`);
+    }
+    const bytes = await client.readDocument(response);
+    const claimed = [reference, response.headers["docker-content-digest"]].find(isDigest);
+    const algorithm = algorithmOf(claimed);
+    const digest = `${algorithm}:${createHash(algorithm).update(bytes).digest("hex")}`;
+    if (digest !== (claimed ?? digest)) throw client.fail(`has sent wrong content for ${claimed}`);
+    const manifest = parseManifest(bytes, response.headers["content-type"]?.toString());
+    const tags = isDigest(reference) ? [] : [reference];
+    await catalog.push(name, { bytes, manifest, digest, tags, condition: unconditional, author: null, isCache: true });
+    metrics.upstreamFetches.stored.inc();
+  }
+
+  /** @returns undefined if the cache must do; the response is then marked as stale */
+  async #withFallback<Result>(
+    view: ReadView,
+    source: Source,
+    isCached: boolean,
+    fetch: () => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const isFailing = performance.now() - (this.#failedAt.get(source.client) ?? -Infinity) < holdOffMilliseconds;
+    try {
+      if (!isCached || !(isFailing || view.isStale)) return await fetch();
+    } catch (error) {
+      const isExpected = error instanceof ApiProblem || error instanceof StoreError;
+      this.#noteFailure(source, error);
+      if (!isCached || !isExpected || isNotFound(error)) throw error;
+    }
+    view.markOutdated();
+    return undefined;
+  }
+
+  #noteFailure({ name, client }: Source, error: unknown): void {
+    if (isNotFound(error)) return;
+    const { metrics, log } = this.#deps;
+    metrics.upstreamFetches.failed.inc();
+    log.warn({ err: error, repository: name }, "fetching from an upstream failed");
+    if (hasCode(error, "upstream-unavailable")) this.#failedAt.set(client, performance.now());
+  }
+}
+
+function isNotFound(error: unknown): boolean {
+  return hasCode(error, "manifest-not-found", "blob-not-found", "not-found");
+}
+
+function getLength({ headers }: UpstreamResponse): number | undefined {
+  return headers["content-length"] === undefined ? undefined : Number(headers["content-length"]);
+}
+
+function share(running: Map<string, Promise<void>>, key: string, work: () => Promise<void>): Promise<void> {
+  const result = running.get(key) ?? work().finally(() => running.delete(key));
+  running.set(key, result);
+  return result;
+}
