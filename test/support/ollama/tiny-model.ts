@@ -18,8 +18,9 @@ const template = "{{ range .Messages }}{{ .Role }}: {{ .Content }}\n{{ end }}";
 /**
  * Builds the model file, deterministically for a seed.
  * @param padding bytes of text to enlarge the file
+ * @param extraMetadata for example a chat template
  */
-export function tinyModelFile(seed = 7, padding = 0): Buffer {
+export function tinyModelFile(seed = 7, padding = 0, extraMetadata: GgufEntries = {}): Buffer {
   const tokens = vocabulary();
   const normal = normalNumbers(seed);
   const random = (name: string, inner: number, outer: number): GgufTensor => ({
@@ -46,6 +47,7 @@ export function tinyModelFile(seed = 7, padding = 0): Buffer {
   return encodeGguf(
     {
       ...metadata(tokens),
+      ...extraMetadata,
       ...(padding === 0 ? {} : { "general.description": { type: "string", value: "x".repeat(padding) } }),
     },
     [
@@ -140,10 +142,12 @@ function normalNumbers(seed: number): () => number {
 
 /** A metadata value. Only the GGUF types that a small model needs are supported. */
 type GgufValue =
-  | { type: "uint32" | "float32"; value: number }
+  | { type: "uint16" | "uint32" | "float32"; value: number }
   | { type: "string"; value: string }
   | { type: "int32s" | "float32s"; value: readonly number[] }
   | { type: "strings"; value: readonly string[] };
+
+export type GgufEntries = Readonly<Record<string, GgufValue>>;
 
 /** A tensor of 32-bit floats. `dimensions` starts with the innermost. */
 interface GgufTensor {
@@ -154,9 +158,9 @@ interface GgufTensor {
 
 const version = 3;
 const alignment = 32;
-const types = { uint32: 4, int32: 5, float32: 6, string: 8, array: 9 } as const;
+const types = { uint16: 2, uint32: 4, int32: 5, float32: 6, string: 8, array: 9 } as const;
 
-function encodeGguf(metadata: Readonly<Record<string, GgufValue>>, tensors: readonly GgufTensor[]): Buffer {
+export function encodeGguf(metadata: GgufEntries, tensors: readonly GgufTensor[]): Buffer {
   const entries = Object.entries(metadata);
   const head = [Buffer.from("GGUF"), uint32(version), uint64(tensors.length), uint64(entries.length)];
   for (const [key, value] of entries) head.push(text(key), ...encodeValue(value));
@@ -174,6 +178,8 @@ function encodeGguf(metadata: Readonly<Record<string, GgufValue>>, tensors: read
 
 function encodeValue(value: GgufValue): Buffer[] {
   switch (value.type) {
+    case "uint16":
+      return [uint32(types.uint16), uint32(value.value).subarray(0, 2)];
     case "uint32":
       return [uint32(types.uint32), uint32(value.value)];
     case "float32":

@@ -11,6 +11,7 @@ import { isDigest, quote } from "./names.ts";
 export const maxManifestBytes = 4 * 1024 * 1024;
 export const imageManifestType = "application/vnd.oci.image.manifest.v1+json";
 export const imageIndexType = "application/vnd.oci.image.index.v1+json";
+export const fileArtifactType = "application/vnd.quorumkit.file.v1";
 export const titleAnnotation = "org.opencontainers.image.title";
 
 /** These limits keep the records of a manifest within one transaction of the store. */
@@ -64,7 +65,7 @@ export interface Reference {
   readonly kind: "blob" | "manifest" | "foreign";
 }
 
-/** The only layer of a manifest. */
+/** The only layer of a manifest, or the first one if the artifact API created it. */
 export interface FileDescriptor {
   readonly digest: string;
   readonly size: number;
@@ -122,7 +123,7 @@ export function parseManifest(bytes: Buffer, contentType: string | undefined): P
   if (Buffer.byteLength(JSON.stringify(listedAnnotations ?? {})) > maxAnnotationBytes) {
     throw invalid(`has a subject, and more than ${maxAnnotationBytes} bytes of annotations`);
   }
-  const [file] = files.length === 1 ? files : [];
+  const [file] = files.length === 1 || data.artifactType === fileArtifactType ? files : [];
   return {
     mediaType: resolveMediaType(contentType?.split(";")[0]?.trim(), data.mediaType),
     artifactType: [data.artifactType, config?.mediaType].find((type) => type !== undefined && type !== ""),
