@@ -13,6 +13,7 @@ import { admitConfinedKeys } from "../http/access/principal-limits.ts";
 import { trackSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerLoadShedding } from "../http/deadlines.ts";
+import { registerDestructiveRouteChecks } from "../http/destructive-routes.ts";
 import { handleClientError, registerErrorHandlers, sendProblem, toProblem } from "../http/error-handlers.ts";
 import { acceptJson, acceptJsonFromCurl } from "../http/json-body.ts";
 import { getRequestId, createRequestLogger } from "../http/request.ts";
@@ -104,6 +105,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   if (proxies !== undefined) registerTrustedProxies(app, proxies);
   deps.tracing?.traceRequests(app);
   registerRequestHooks(app, deps);
+  registerDestructiveRouteChecks(app);
   trackSlowRequests(app, deps.slowRequests);
   registerLoadShedding(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
   acceptConnectionsFirst(app);

@@ -64,7 +64,7 @@ export function clusterChangeRoutes(app: App, deps: AppDeps): void {
   app.post(
     "/api/v1/cluster/replace-node",
     {
-      config,
+      config: { ...config, destructive: true },
       schema: {
         tags,
         summary: "Replace a member with a new node",
@@ -90,7 +90,7 @@ export function clusterChangeRoutes(app: App, deps: AppDeps): void {
   app.post(
     "/api/v1/cluster/remove-node",
     {
-      config: { ...config, peers: true },
+      config: { ...config, peers: true, destructive: true },
       schema: {
         tags,
         summary: "Remove a node",
@@ -113,7 +113,7 @@ export function clusterChangeRoutes(app: App, deps: AppDeps): void {
   app.post(
     "/api/v1/cluster/leave",
     {
-      config,
+      config: { ...config, destructive: true },
       schema: {
         tags,
         summary: "Remove this node from the cluster",

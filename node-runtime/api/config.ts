@@ -49,7 +49,7 @@ export function configRoutes(app: App, deps: AppDeps): void {
   app.post(
     "/api/v1/config/reset",
     {
-      config: { access: "admin" },
+      config: { access: "admin", destructive: true },
       schema: {
         tags,
         summary: "Reset a section of the config file to its defaults and reload",

@@ -206,7 +206,7 @@ function streamRoute(app: App, deps: AppDeps): void {
 
 function procedureRoutes(app: App, deps: AppDeps): void {
   const routeOptions = <Body extends z.ZodType>(summary: string, body: Body) => ({
-    config: { access: "admin", untimed: true } as const,
+    config: { access: "admin", untimed: true, destructive: true } as const,
     schema: {
       tags,
       summary,

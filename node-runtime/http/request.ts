@@ -28,6 +28,8 @@ declare module "fastify" {
     rateLimit?: "delayed" | "exempt";
     /** False for POST routes that only read, or that nodes call constantly: only rejections are audited. */
     audited?: boolean;
+    /** The route deletes data, so it rejects unknown parameters. Default: true for DELETE routes that are not hidden. */
+    destructive?: boolean;
     /** Served even before the node is ready, and while it drains or is overloaded. */
     always?: boolean;
     /** A check whose 503 means "no", and does not count as a failure of the node. */

@@ -168,7 +168,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
   app.post(
     `${base}/:id/cancel`,
     {
-      config: submitAccess,
+      config: { ...submitAccess, destructive: true },
       schema: {
         tags,
         summary: "Cancel a task",
@@ -187,7 +187,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
   app.post(
     `${base}/:id/purge`,
     {
-      config: { access: "admin" },
+      config: { access: "admin", destructive: true },
       schema: {
         tags,
         summary: "Delete a task permanently",

@@ -38,6 +38,8 @@ export function routeOptions(
       documented: { ...documented, response },
       checksOrigin: true as const,
       bare: true,
+      // Like Ollama, DELETE /api/delete ignores unknown parameters.
+      destructive: false,
       ...(untimed ? { untimed, waits: true } : {}),
     },
   };

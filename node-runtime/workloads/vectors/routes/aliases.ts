@@ -28,6 +28,7 @@ export function aliasRoutes(parent: FastifyInstance, { aliases }: VectorRouteDep
   app.post(
     path,
     {
+      config: { destructive: true },
       schema: {
         tags,
         summary: "Create, switch and remove aliases atomically",

@@ -130,7 +130,7 @@ export function writeRoutes(
   app.post(
     "/api/v1/documents/delete",
     {
-      config: { untimed: true },
+      config: { untimed: true, destructive: true },
       validatorCompiler,
       schema: {
         tags,
@@ -155,7 +155,7 @@ export function writeRoutes(
   app.post(
     "/api/v1/documents/update",
     {
-      config: { untimed: true },
+      config: { untimed: true, destructive: true },
       validatorCompiler,
       schema: {
         tags,
