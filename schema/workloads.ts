@@ -1,7 +1,7 @@
 /** The workload declarations, for the other workspaces. They are not public API, so index.ts does not export them. */
 export { localBackend, modelsVolume, ollama } from "./workloads/inference/engine.ts";
 export { type Dataset, hasReplicatedData, type ReplicatedKeyspace } from "./workloads/data.ts";
-export type { WorkloadDefinition } from "./workloads/definition.ts";
+export type { RegistrySpec, WorkloadDefinition } from "./workloads/definition.ts";
 export {
   containerDataDirectory,
   type EngineDeployment,

@@ -81,6 +81,9 @@ const accessOutputs = [
   "apiKeys",
   "caCertificate",
   "backupPassword",
+  "registryHost",
+  "containerdFiles",
+  "pullSecrets",
 ] as const;
 const memberOutputs = ["nodeIds", "clusterId", "configChecksums"] as const;
 

@@ -8,6 +8,7 @@ import { findOutputs } from "../plan/args/problems.ts";
 import { mapLeaves } from "../plan/args/leaves.ts";
 import { containsFragment, toFragments } from "../plan/args/secret-fragments.ts";
 import type { AccessOutputs } from "./access.ts";
+import type { RegistryOutputs } from "./registry.ts";
 
 /** A cluster. Its outputs and its children's inputs are secret if they contain a fragment of such a secret. */
 export abstract class ClusterComponent extends pulumi.ComponentResource {
@@ -27,6 +28,21 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
    * Undefined if backups are disabled or unencrypted, or if `backup.storage.passwordFile` is set.
    */
   declare readonly backupPassword: pulumi.Output<string | undefined>;
+  /**
+   * The first part of the names of images in the cluster's OCI registry, for example `registry.example.com`. Undefined if the
+   * system has no registry, or if the name by which other hosts reach it is unknown.
+   */
+  declare readonly registryHost: pulumi.Output<string | undefined>;
+  /**
+   * containerd's `hosts.toml` for the registry and the CA certificate that it refers to, by path below `/etc/containerd/certs.d`.
+   * Undefined if `registryHost` is.
+   */
+  declare readonly containerdFiles: pulumi.Output<Record<string, string> | undefined>;
+  /**
+   * The `.dockerconfigjson` of a Kubernetes pull secret for each API key whose only permission is to pull, by key name. Secret.
+   * Undefined if there is no such key, if RBAC is disabled, or if `registryHost` is undefined.
+   */
+  declare readonly pullSecrets: pulumi.Output<Record<string, string> | undefined>;
 
   protected constructor(
     type: string,
@@ -44,7 +60,7 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
   }
 
   /** Registers the outputs and assigns them to the properties of the same names. */
-  protected publishOutputs(outputs: AccessOutputs & pulumi.Inputs): void {
+  protected publishOutputs(outputs: AccessOutputs & RegistryOutputs & pulumi.Inputs): void {
     const fragments = fragmentsByComponent.get(this);
     const guarded = fragments === undefined ? outputs : markTainted(outputs, fragments);
     Object.assign(this, guarded);

@@ -41,6 +41,15 @@ export interface SystemDefinition<Name extends string = string> {
   preset: Readonly<{ [section: string]: unknown; storage: { [option: string]: unknown; data_dir: string } }>;
 }
 
+/** An OCI registry that a workload serves under `/v2/`. */
+export interface RegistrySpec {
+  /** An API key with only this permission gets a pull secret. */
+  pullPermission: string;
+  /** The option (snake_case) that sets the URL at which clients reach the registry, and its value. */
+  urlOption: string;
+  getUrl: (spec: ClusterSpec) => string | undefined;
+}
+
 /** The parts of a definition from which the types of the cluster spec and of the metric registry are derived. */
 interface WorkloadShape {
   /** Also the name of its section in the cluster spec and the node config. */
@@ -68,6 +77,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   bucket?: (spec: ClusterSpec) => { endpoint?: string | undefined } | undefined;
   /** The URLs of other servers that its nodes call, so that network policies allow them. */
   egress?: (spec: ClusterSpec) => readonly string[];
+  /** Its OCI registry, for which the components output pull secrets and containerd's configuration. */
+  registry?: RegistrySpec;
   /** Validation rules for cluster specs and node configs. They run on every system. */
   rules?: readonly Rule<SharedConfig>[];
   /** Validation rules for cluster specs only. */

@@ -18,6 +18,7 @@ import { generatedGrafanaPassword, afterReady } from "../../resources/children.t
 import { type ServiceShape, getServiceShape } from "../../resources/docker/index.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { createPlacement, planArgs, requireOverrides } from "../../resources/planning.ts";
+import { registryOutputs } from "../../resources/registry.ts";
 import type { WebUi } from "../../services/load-balancer/web-uis.ts";
 import { publishedUrl } from "../../services/monitoring.ts";
 import { type Children, createChildren } from "./children.ts";
@@ -121,6 +122,9 @@ export class ComposeCluster extends ClusterComponent {
         .all([published(name, ["ui"]), published("load-balancer", [name])])
         .apply(([own, proxied]) => own ?? proxied);
     fixOptions(this, name, cluster.system, plan);
+    const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
+      getServiceListeners(spec, services.services),
+    );
     this.publishOutputs({
       address: clientAddress,
       addresses,
@@ -139,7 +143,8 @@ export class ComposeCluster extends ClusterComponent {
       // ClusterMembers completes only after every member has reported the planned config.
       configChecksums: readyNodes.apply((list) => list.map(({ node }) => node.checksum)),
       apiKeys,
-      ...accessOutputs(this, plan, this.nodes, ({ spec, services }) => getServiceListeners(spec, services.services)),
+      ...access,
+      ...registryOutputs(this, plan, { address: clientAddress, apiKeys, caCertificate: access.caCertificate }),
     } satisfies Partial<ComposeCluster>);
     logFailureImpact("compose", cluster, this);
   }

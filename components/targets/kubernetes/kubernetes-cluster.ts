@@ -12,6 +12,7 @@ import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs } from "../../resources/planning.ts";
+import { registryOutputs } from "../../resources/registry.ts";
 import { withShortTraces } from "../../resources/short-traces.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import { argsPath } from "../../plan/args/wire.ts";
@@ -144,6 +145,7 @@ export class KubernetesCluster extends ClusterComponent {
     const address = external === undefined ? clusterAddress : publicAddress(service, external.host, clusterAddress);
     const checksums = plan.apply((planned) => getMembers(planned).map(({ checksum }) => checksum));
     fixOptions(this, name, cluster.system, plan);
+    const access = accessOutputs(this, plan, this.resources, getPublicListeners);
     this.publishOutputs({
       address,
       clusterAddress,
@@ -159,7 +161,8 @@ export class KubernetesCluster extends ClusterComponent {
       // The `ready` resource completes only after every member has reported the planned config.
       configChecksums: afterReady(ready, checksums),
       apiKeys,
-      ...accessOutputs(this, plan, this.resources, getPublicListeners),
+      ...access,
+      ...registryOutputs(this, plan, { address, apiKeys, caCertificate: access.caCertificate }),
     } satisfies Partial<KubernetesCluster>);
     logFailureImpact("kubernetes", cluster, this);
   }

@@ -12,6 +12,7 @@ import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { hasOwnCertificates } from "../../plan/args/wire.ts";
 import { planWithPlacement, requireOverrides } from "../../resources/planning.ts";
+import { registryOutputs } from "../../resources/registry.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
 import { apiAddress, metricsAddress } from "../../plan/endpoints.ts";
@@ -93,6 +94,7 @@ export class LocalCluster extends ClusterComponent {
     const addresses = eachAfterReady(({ config }) => apiAddress(config));
     const address = addresses.apply(([first = ""]) => first);
     fixOptions(this, name, cluster.system, plan);
+    const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes));
     this.publishOutputs({
       addresses,
       address,
@@ -106,7 +108,8 @@ export class LocalCluster extends ClusterComponent {
       // ClusterMembers completes only after every member has reported the planned config.
       configChecksums: eachAfterReady(({ checksum }) => checksum),
       apiKeys,
-      ...accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes)),
+      ...access,
+      ...registryOutputs(this, plan, { address, apiKeys, caCertificate: access.caCertificate }),
     } satisfies Partial<LocalCluster>);
     logFailureImpact("local-cluster", cluster, this);
   }

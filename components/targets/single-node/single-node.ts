@@ -12,6 +12,7 @@ import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { optionAt } from "../../plan/args/wire.ts";
 import { planArgs, planWithPlacement, requireOverrides } from "../../resources/planning.ts";
+import { registryOutputs } from "../../resources/registry.ts";
 import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
@@ -108,6 +109,7 @@ export class SingleNode extends ClusterComponent {
     fixOptions(this, name, cluster.system, plan, {
       "target.single_node.run_on": typeof runOn === "string" ? runOn : "process",
     });
+    const access = accessOutputs(this, plan, this.nodes, getSingleNodeListeners);
     this.publishOutputs({
       address: readyAddress,
       metricsAddress: afterReady(running, metrics),
@@ -124,7 +126,8 @@ export class SingleNode extends ClusterComponent {
         .all([running.configChecksum, afterReady(running, node)])
         .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum),
       apiKeys,
-      ...accessOutputs(this, plan, this.nodes, getSingleNodeListeners),
+      ...access,
+      ...registryOutputs(this, plan, { address: readyAddress, apiKeys, caCertificate: access.caCertificate }),
     } satisfies Partial<SingleNode>);
     logFailureImpact("single-node", cluster, this);
   }

@@ -4,6 +4,7 @@ import { data } from "./data.ts";
 import { artifactMetrics } from "./metrics.ts";
 import { artifacts } from "./options.ts";
 import { storesAllData } from "./placement.ts";
+import { registry } from "./registry.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
@@ -15,6 +16,7 @@ const shape = { name: "artifacts", system, options: artifacts, metrics: artifact
 export const artifactsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
+  registry,
   routes,
   permissions: { "artifacts:pull": "data:read", "artifacts:push": "data:write", "artifacts:delete": "data:write" },
   bucket: ({ artifacts: { storage } }) => (storage.backend === "s3" ? storage.s3 : undefined),

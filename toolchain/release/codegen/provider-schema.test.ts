@@ -33,14 +33,14 @@ test("lists the cluster components, each with its own args and secret outputs", 
         .join(),
     ]);
   assert.deepEqual(components, [
-    ["quorumkit:compose:ComposeCluster", "overrides", "grafanaPassword,adminToken,apiKeys,backupPassword"],
+    ["quorumkit:compose:ComposeCluster", "overrides", "grafanaPassword,adminToken,apiKeys,backupPassword,pullSecrets"],
     [
       "quorumkit:kubernetes:KubernetesCluster",
       "discovered,overrides",
-      "grafanaPassword,adminToken,apiKeys,backupPassword",
+      "grafanaPassword,adminToken,apiKeys,backupPassword,pullSecrets",
     ],
-    ["quorumkit:local-cluster:LocalCluster", "overrides,runtime", "adminToken,apiKeys,backupPassword"],
-    ["quorumkit:single-node:SingleNode", "overrides,runtime", "adminToken,apiKeys,backupPassword"],
+    ["quorumkit:local-cluster:LocalCluster", "overrides,runtime", "adminToken,apiKeys,backupPassword,pullSecrets"],
+    ["quorumkit:single-node:SingleNode", "overrides,runtime", "adminToken,apiKeys,backupPassword,pullSecrets"],
   ]);
 });
 
