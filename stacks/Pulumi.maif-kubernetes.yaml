@@ -23,6 +23,10 @@ config:
     artifacts:
       # Kubernetes evicts a gateway that writes more than resources.requests.storage.
       cache_size: 5Gi
+    # To run pods from its images, add a pull key and a name that the Kubernetes nodes resolve; see docs/maif-kubernetes.md.
+    # security:
+    #   api_keys: [{ name: kubernetes, permissions: ["artifacts:pull"] }]
+    #   tls: { names: [maif.internal] }
     # Backups of several members on Kubernetes need a bucket; see docs/backups.md.
     target:
       kind: kubernetes
