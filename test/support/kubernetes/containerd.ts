@@ -57,7 +57,7 @@ export async function startContainerd(machine: SimulatedHost, { data, pods }: Co
   const config = join(machine.folder, "containerd.toml");
   const networks = join(machine.folder, "networks");
   mkdirSync(networks, { recursive: true });
-  writeFileSync(config, configText(data, networks, join(machine.folder, "registries")));
+  writeFileSync(config, configText(data, networks, registriesFolder(machine)));
   if (pods !== undefined) writeFileSync(join(networks, "10-pods.conflist"), JSON.stringify(podNetwork(pods)));
   const program = machine.launch("containerd", ["containerd", "--config", config]);
   try {
@@ -76,9 +76,14 @@ export async function importImages(machine: SimulatedHost, file: string): Promis
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "import", file]);
 }
 
+/** containerd's `config_path`, which is `/etc/containerd/certs.d` on a real host. */
+export function registriesFolder(machine: SimulatedHost): string {
+  return join(machine.folder, "registries");
+}
+
 /** Lets the host pull from a registry over plain HTTP. */
 export function allowRegistry(machine: SimulatedHost, host: string): void {
-  const folder = join(machine.folder, "registries", host);
+  const folder = join(registriesFolder(machine), host);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "hosts.toml"), `[host."http://${host}"]\n`);
 }

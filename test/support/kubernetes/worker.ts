@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../until.ts";
-import { containerdSocket } from "./containerd.ts";
+import { containerdSocket, registriesFolder } from "./containerd.ts";
 import { type ClusterContext, writeKubeconfig } from "./control-plane.ts";
 import type { SimulatedHost } from "./simulated-host.ts";
 
@@ -56,6 +56,21 @@ export function startFirewall({ machine }: WorkerSetup, context: ClusterContext)
     `--hostname-override=${machine.name}`,
   ];
   machine.launch("kube-router", command, { NODE_NAME: machine.name });
+}
+
+/**
+ * Lets the worker itself resolve and reach a LoadBalancer Service, and gives it `/etc/containerd/certs.d`. An overlay keeps the
+ * changes to `/etc` away from the real host.
+ */
+export async function prepareRegistryClient({ machine }: WorkerSetup, name: string, address: string): Promise<void> {
+  const script = `mkdir -p /run/own/etc /run/own/etc-work "$3"
+mount -t overlay -o lowerdir=/etc,upperdir=/run/own/etc,workdir=/run/own/etc-work overlay /etc
+printf '127.0.0.1 localhost\\n%s %s\\n' "$2" "$1" > /etc/hosts
+mkdir -p /etc/containerd/certs.d
+mount --bind "$3" /etc/containerd/certs.d
+# kube-proxy redirects the address, but without a route nothing would be sent.
+ip route replace "$2" dev eth0`;
+  await machine.run(["sh", "-euc", script, "sh", name, address, registriesFolder(machine)]);
 }
 
 function kubeletConfig({ machine, group }: WorkerSetup, { addresses, certificates: { file } }: ClusterContext): object {
