@@ -1,4 +1,5 @@
 /** Templates for the files of a new project. Pure. */
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import type { SystemName } from "@quorumkit/schema";
 
 /** The supported values of `target.kind`. */
@@ -89,9 +90,10 @@ ${target === "kubernetes" ? kubernetesConfig : ""}  quorumkit:cluster:
 ${options}`;
 }
 
-function program({ name, target }: ProjectPlan): string {
+function program({ name, system, target }: ProjectPlan): string {
   const { component, outputs, optionalOutputs } = templates[target];
-  const optional = ["adminToken", "caCertificate", "backupPassword", ...optionalOutputs];
+  const registry = getWorkload(system).registry === undefined ? [] : ["registryHost", "containerdFiles", "pullSecrets"];
+  const optional = ["adminToken", "caCertificate", "backupPassword", ...registry, ...optionalOutputs];
   return `/** Deploys the cluster that the stack file defines, for example Pulumi.dev.yaml. */
 import { ${["loadStack", component].sort((a, b) => a.localeCompare(b)).join(", ")} } from "quorumkit";
 

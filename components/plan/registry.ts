@@ -74,7 +74,11 @@ export function formatDockerConfig(url: string, password: string): string {
 }
 
 /** Returns the files for containerd's `certs.d` directory, by relative path. */
-export function planContainerdFiles(url: string, caCertificate: string | undefined): Record<string, string> {
+export function planContainerdFiles(
+  url: string,
+  caCertificate: string | undefined,
+  mirrored: readonly string[] = [],
+): Record<string, string> {
   const ca = url.startsWith("https:") ? caCertificate : undefined;
   const trust = ca === undefined ? [] : ['ca = "ca.crt"'];
   /** Sends the pulls of the images of `registry` to `url`. */
@@ -86,5 +90,8 @@ export function planContainerdFiles(url: string, caCertificate: string | undefin
     };
   };
   // containerd 1.6 requires a host entry. It falls back to the server, where a missing CA would hide errors such as "not found".
-  return planDirectory(getRegistryHost(url), [`server = "${url}"`, ...trust, ""]);
+  const own = planDirectory(getRegistryHost(url), [`server = "${url}"`, ...trust, ""]);
+  return Object.fromEntries(
+    [...mirrored.map((registry) => planDirectory(registry, [])), own].flatMap(Object.entries<string>),
+  );
 }

@@ -34,8 +34,8 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
    */
   declare readonly registryHost: pulumi.Output<string | undefined>;
   /**
-   * containerd's `hosts.toml` for the registry and the CA certificate that it refers to, by path below `/etc/containerd/certs.d`.
-   * Undefined if `registryHost` is.
+   * containerd's `hosts.toml` for the registry and for each registry that it mirrors, and the CA certificate, by path below
+   * `/etc/containerd/certs.d`. Undefined if `registryHost` is.
    */
   declare readonly containerdFiles: pulumi.Output<Record<string, string> | undefined>;
   /**

@@ -36,9 +36,11 @@ export function registryOutputs<Plan extends { spec: ClusterSpec }>(
   });
   return {
     registryHost: url.apply((known) => (known === undefined ? undefined : getRegistryHost(known))),
-    containerdFiles: url.apply((known) =>
-      pulumi.output(known === undefined ? undefined : caCertificate.apply((ca) => planContainerdFiles(known, ca))),
-    ),
+    containerdFiles: url.apply((known) => {
+      if (known === undefined) return pulumi.output(undefined);
+      const mirrored = plan.apply(({ spec }) => getWorkload(spec.system).registry?.listMirrored(spec) ?? []);
+      return pulumi.all([caCertificate, mirrored]).apply(([ca, names]) => planContainerdFiles(known, ca, names));
+    }),
     pullSecrets: plan.apply(({ spec }) => createPullSecrets(spec, url, apiKeys)),
   };
 }

@@ -7,7 +7,8 @@ import { call, startTestNode } from "../node/testing/in-process-node.ts";
 type Paths = Record<string, Record<string, { summary: string; tags: string[] }>>;
 
 /** Finds the routes by what they say that they do, so that a new one without `config.destructive` fails the test. */
-const destructiveSummary = /\b(?:delete|remove|discard|cancel|purge|prune|trim|reset|fail over|replace a member)\b/i;
+const destructiveSummary =
+  /\b(?:delete|remove|discard|cancel|purge|prune|trim|reset|fail over|replace a member|collect garbage|set the retention|take ownership)\b/i;
 
 const taskId = "01900000-0000-7000-8000-000000000000";
 

@@ -48,6 +48,8 @@ export interface RegistrySpec {
   /** The option (snake_case) that sets the URL at which clients reach the registry, and its value. */
   urlOption: string;
   getUrl: (spec: ClusterSpec) => string | undefined;
+  /** The registries that it is a mirror for, as image names spell them. */
+  listMirrored: (spec: ClusterSpec) => readonly string[];
 }
 
 /** The parts of a definition from which the types of the cluster spec and of the metric registry are derived. */

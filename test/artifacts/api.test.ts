@@ -130,6 +130,15 @@ test("the artifact API", async (t) => {
     await client.reject(400, "NAME_INVALID", "POST", "/v2/a//b/blobs/uploads/");
     await client.reject(400, "invalid-request", "PUT", `${base}/bad?filename=../x`, bytes);
     await client.reject(400, "invalid-request", "PUT", `${base}/bad?tag=-x`, bytes);
+    await client.reject(400, "invalid-request", "PUT", `${base}/bad?tag=${wrong.replace(":", "-")}.sig`, bytes);
+    for (const [status, headers] of [
+      [415, { "content-type": "multipart/form-data; boundary=x" }],
+      [415, { "content-encoding": "gzip" }],
+      [400, { "content-range": "bytes 100-200099/200100" }],
+      [400, { "upload-offset": "100" }],
+    ] as const) {
+      await client.expect(status, "PUT", `${base}/bad`, bytes, headers);
+    }
     await client.reject(413, "body-too-large", "POST", `${base}/bad/-/uploads?size=${5 * mebibyte}`);
     await client.reject(413, "SIZE_INVALID", "PATCH", await client.startUpload("bad"), randomBytes(5 * mebibyte));
     const declared = client.begin("PUT", `${base}/bad`, Buffer.of(1), { "content-length": 5 * mebibyte });
@@ -238,7 +247,7 @@ test("credentials are limited to their repositories", async (t) => {
   for (const name of ["a", "library/x", "bb"]) await all.pushImage(name, "v1", name === "a" ? secret : undefined);
 
   const challenge = await anonymous.reject(401, "UNAUTHORIZED", "GET", "/v2/");
-  assert.equal(challenge.headers.get("www-authenticate"), 'Basic realm="maif"');
+  assert.match(challenge.headers.get("www-authenticate") ?? "", /^Bearer realm=/);
   await anonymous.pull("library/x", "v1");
   await anonymous.reject(401, "UNAUTHORIZED", "POST", "/v2/library/x/blobs/uploads/");
   await anonymous.reject(401, "UNAUTHORIZED", "GET", await all.startUpload("library/x"));
@@ -258,6 +267,7 @@ test("credentials are limited to their repositories", async (t) => {
   // Knowing a digest grants nothing.
   for (const client of [limited, login("writer")])
     await client.expect(202, "POST", `/v2/b/blobs/uploads/?mount=${digest}&from=a`);
+  await all.expect(202, "POST", `/v2/b/blobs/uploads/?mount=${digest}&from=Not/Valid`);
   await limited.reject(404, "BLOB_UNKNOWN", "GET", `/v2/b/blobs/${digest}`);
   await all.expect(201, "POST", `/v2/b/blobs/uploads/?mount=${digest}&from=a`);
   await limited.pullBlob("b", digest);

@@ -8,6 +8,7 @@ import { tryRun } from "../support/command.ts";
 import { folderFor } from "../support/temporary.ts";
 import { ensureConformance } from "../support/toolchain.ts";
 import { keys, topologies, withAuth } from "./registries.ts";
+import { startBucket } from "./support.ts";
 
 /** The suite reports by API. It also passes if a registry lacks an API, so each one is checked. */
 const categories: Readonly<Record<string, readonly string[]>> = {
@@ -42,9 +43,15 @@ const optionalChecks = {
   OCI_API_MANIFESTS_DIGEST_HEADER: "true",
 };
 
-for (const { name, start } of topologies) {
-  test(`${name}: the conformance suite passes in all four categories`, async (t) => {
-    const registry = { OCI_REGISTRY: await start(t, withAuth), OCI_TLS: "disabled", OCI_VERSION: "1.1" };
+for (const { name, start, backend } of topologies.flatMap((each) =>
+  ["filesystem", "s3"].map((backend) => ({ ...each, backend })),
+)) {
+  test(`${name}, ${backend}: the conformance suite passes in all four categories, with tokens`, async (t) => {
+    const storage = backend === "s3" ? (await startBucket(t)).storage : {};
+    const host = await start(t, { ...withAuth, artifacts: { ...withAuth["artifacts"], storage } });
+    const challenge = (await fetch(`http://${host}/v2/`)).headers.get("www-authenticate");
+    assert.equal(challenge, `Bearer realm="http://${host}/v2/token",service="maif"`);
+    const registry = { OCI_REGISTRY: host, OCI_TLS: "disabled", OCI_VERSION: "1.1" };
     const env = { ...registry, ...optionalChecks, OCI_USERNAME: "anyone", OCI_PASSWORD: keys.admin };
     const cwd = folderFor(t);
     const { code, stdout, stderr } = await tryRun(await ensureConformance(), [], { cwd, env });
@@ -57,6 +64,6 @@ for (const { name, start } of topologies) {
     const notPassed = Object.entries({ ...apis, ...data }).flatMap(([key, status]) => (status === "Pass" ? [] : [key]));
     assert.deepEqual(notPassed.sort(), Object.keys(skipped).sort());
     const counts = [...stdout.matchAll(/^ {2}(Pass|Skip|Disabled)\.+: +(\d+)$/gm)];
-    t.diagnostic(`${name}: ${counts.map(([, status, count]) => `${status} ${count}`).join(", ")}`);
+    t.diagnostic(`${name}, ${backend}: ${counts.map(([, status, count]) => `${status} ${count}`).join(", ")}`);
   });
 }

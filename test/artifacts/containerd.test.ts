@@ -1,35 +1,10 @@
 /** containerd, the client that Kubernetes uses, pushes and pulls a multi-platform image. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { run } from "../support/command.ts";
-import { temporaryFolder } from "../support/temporary.ts";
-import { until } from "../support/until.ts";
 import { createClient, writeImageLayout } from "./clients.ts";
+import { startContainerd } from "./containerd.ts";
 import { keys, startSingleNode, withAuth } from "./registries.ts";
-
-/** Starts a containerd that uses only a temporary folder, and returns its socket. */
-async function startContainerd(t: TestContext): Promise<string> {
-  const folder = temporaryFolder();
-  const [socket, config] = [join(folder.path, "socket"), join(folder.path, "config.toml")];
-  await writeFile(
-    config,
-    `version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]`,
-  );
-  const args = ["--config", config, "--address", socket, "--root", "root", "--state", "state"];
-  const daemon = spawn("containerd", args, { cwd: folder.path, stdio: "ignore" });
-  const ended = once(daemon, "close");
-  t.after(async () => {
-    daemon.kill();
-    await ended;
-    folder[Symbol.dispose]();
-  });
-  await until("containerd responds", 20_000, () => run("ctr", ["--address", socket, "version"]));
-  return socket;
-}
 
 test("pushes with an API key, and pulls with it or anonymously", async (t) => {
   const host = await startSingleNode(t, withAuth);

@@ -43,11 +43,12 @@ for (const { name, start } of topologies) {
       await pull("team/app");
     });
 
-    await t.test("a public repository can be pulled with any key, but not anonymously", async () => {
+    await t.test("a public repository can be pulled with any key, and anonymously", async () => {
       await pull("library/app");
       await docker("logout", host);
-      // After a Basic challenge from /v2/, Docker sends no request without a credential.
-      await assert.rejects(pull("library/app"), /no basic auth credentials/);
+      await pull("library/app");
+      await assert.rejects(push("library/other"), /unauthorized|denied/);
+      await assert.rejects(pull("team/app"), /docker login/);
     });
   });
 }

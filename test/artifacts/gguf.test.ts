@@ -110,11 +110,12 @@ test("content that Ollama would not run correctly does not become a version", as
     [Buffer.alloc(0), /is not a GGUF file/],
     [Buffer.from("<html>Not found</html>"), /is not a GGUF file/],
     [tinyModelFile(7, 33 * 2 ** 20, withTemplate(formats[0])), /metadata ends within/],
-    [tinyModelFile(), /has no chat template.*ollama create/],
+    [tinyModelFile(7, 0, { "tokenizer.chat_template": { type: "string", value: "[INST]" } }), /ollama create/],
   ] as const) {
     const response = await upload(host, "rejected", file);
     assert.equal(response.status, 400);
     assert.match(await response.text(), detail);
   }
   assert.equal((await fetch(`http://${host}/api/v1/artifacts/models/rejected`)).status, 404);
+  assert.equal((await upload(host, "base", tinyModelFile())).status, 201, "a base model needs no template");
 });

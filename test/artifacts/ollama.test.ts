@@ -1,6 +1,6 @@
-/** A real Ollama pulls a model that was pushed as an OCI artifact. It cannot send a password. */
+/** A real Ollama pulls a model that was pushed as an OCI artifact. */
 import assert from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { run } from "../support/command.ts";
@@ -26,29 +26,34 @@ async function pushModel(t: TestContext, model: string): Promise<void> {
 }
 
 /** Starts Ollama. `pull` also runs the model. */
-async function startClient(t: TestContext): Promise<Record<"pull" | "remove", (model: string) => Promise<unknown>>> {
-  const { url, stop } = await startOllama();
+async function startClient(t: TestContext) {
+  const home = folderFor(t);
+  const { url, stop } = await startOllama({ environment: { HOME: home } });
   t.after(stop);
   const env = { HOME: folderFor(t), OLLAMA_HOST: url };
   const ollama = async (...args: string[]): Promise<string> => run(await provideOllama(), args, { env });
   return {
-    pull: async (model) => {
+    publicKey: await readFile(join(home, ".ollama", "id_ed25519.pub"), "utf8"),
+    pull: async (model: string) => {
       await ollama("pull", "--insecure", model);
       const body = { model, prompt: "a", stream: false, keep_alive: 0, options: { num_predict: 1, num_thread: 1 } };
       const response = await requestJson(`${url}/api/generate`, { method: "POST", body, timeout: 120_000 });
       assert.equal(response.status, 200, JSON.stringify(response.body));
     },
-    remove: (model) => ollama("rm", model),
+    remove: (model: string) => ollama("rm", model),
   };
 }
 
 for (const { name, start } of topologies) {
-  test(`${name}: pulls a public model, also after removing it, but no private one`, async (t) => {
-    const host = await start(t, withAuth);
+  test(`${name}: pulls a public model, also after removing it, and a private one only with its key`, async (t) => {
+    const [ollama, trusted] = [await startClient(t), await startClient(t)];
+    const ollama_keys = [{ public_key: trusted.publicKey, repositories: ["team/*"] }];
+    const host = await start(t, { ...withAuth, artifacts: { ...withAuth["artifacts"], ollama_keys } });
     const [publicModel, privateModel] = [`${host}/library/tiny`, `${host}/team/tiny`];
-    for (const model of [publicModel, privateModel]) await pushModel(t, model);
-    const ollama = await startClient(t);
-    await assert.rejects(ollama.pull(privateModel), /pull model manifest/);
+    for (const model of [publicModel, privateModel, `${host}/other/tiny`]) await pushModel(t, model);
+    await assert.rejects(ollama.pull(privateModel), /add .*ssh-ed25519 .* to artifacts.ollama_keys/);
+    await assert.rejects(trusted.pull(`${host}/other/tiny`), /unauthorized/);
+    await trusted.pull(privateModel);
     await ollama.pull(publicModel);
     await ollama.remove(publicModel);
     await ollama.pull(publicModel);

@@ -169,6 +169,16 @@ export class Client {
   }
 }
 
+/** Pushes a signature as cosign 2 does. To add one, it pushes the earlier layers again. */
+export async function sign(client: Client, name: string, { digest }: { digest: string }, earlier: Descriptor[] = []) {
+  const config = await client.pushBlob(name, randomBytes(20));
+  const layer = await client.pushBlob(name, randomBytes(20));
+  const layers = [...earlier, { ...layer, mediaType: "application/vnd.dev.cosign.simplesigning.v1+json" }];
+  const tag = `${digest.replace(":", "-")}.sig`;
+  const fields = { config: { ...config, mediaType: "application/vnd.oci.image.config.v1+json" }, layers };
+  return { ...(await client.pushManifest(name, tag, fields)), tag, layers };
+}
+
 export type Config = Record<string, Record<string, unknown>>;
 
 /** Garbage goes within seconds. Checkpoints would hold it for hours. */
@@ -262,6 +272,8 @@ export interface TestBucket {
   /** While true, every request gets 503. */
   isDown: boolean;
   sentBytes: number;
+  /** Deleting a block with one of these hashes gets 403. */
+  undeletable?: string[];
 }
 
 /** Starts versitygw behind a proxy that counts bytes and can fail. */
@@ -272,6 +284,10 @@ export async function startBucket(t: TestContext): Promise<TestBucket> {
   const proxy = createServer((incoming, response) => {
     if (bucket.isDown) {
       incoming.resume().on("end", () => response.writeHead(503).end("<Error><Code>SlowDown</Code></Error>"));
+      return;
+    }
+    if (incoming.method === "DELETE" && bucket.undeletable?.some((name) => incoming.url?.includes(name))) {
+      response.writeHead(403).end("<Error><Code>AccessDenied</Code></Error>");
       return;
     }
     const outgoing = request(server.url + (incoming.url ?? ""), { method: incoming.method, headers: incoming.headers });

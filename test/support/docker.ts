@@ -46,9 +46,9 @@ export async function provideDocker(): Promise<Docker> {
 }
 
 /** Starts a daemon that no other test uses, so it can be restarted to simulate a host reboot. */
-export async function startDedicatedDocker(): Promise<Docker & { restart: () => Promise<void> }> {
+export async function startDedicatedDocker(...flags: string[]): Promise<Docker & { restart: () => Promise<void> }> {
   await ensureDebianPackages(["docker.io"]);
-  return startDaemon();
+  return startDaemon(flags);
 }
 
 export async function buildNodeImage(docker: Docker): Promise<void> {
@@ -145,7 +145,7 @@ async function removeLeftoverBridges(): Promise<void> {
   }
 }
 
-async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }> {
+async function startDaemon(flags: string[] = []): Promise<Docker & { restart: () => Promise<void> }> {
   await removeLeftoverBridges();
   const folder = temporaryFolder();
   const { path } = folder;
@@ -167,7 +167,7 @@ async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }>
   const networks = ["--bridge", "none", "--iptables=false", "--ip-forward=false", "--ip-masq=false"];
   const addresses = ["--default-address-pool", `base=${addressPool},size=24`];
   // The daemon exits if the test run is killed.
-  const command = ["--pdeathsig", "TERM", "dockerd", ...args, ...networks, ...addresses];
+  const command = ["--pdeathsig", "TERM", "dockerd", ...args, ...networks, ...addresses, ...flags];
   const log = createWriteStream(logFile);
   const start = () => {
     const daemon = spawn("setpriv", command, { stdio: ["ignore", "pipe", "pipe"] });

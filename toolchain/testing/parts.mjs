@@ -137,7 +137,7 @@ export const parts = {
   artifacts: {
     folders: ["node-runtime/workloads/artifacts"],
     needs: ["etcd", "versitygw", "ollama", "oras", "conformance"],
-    debian: ["nginx", "curl", "skopeo", "docker.io", "containerd"],
+    debian: ["nginx", "curl", "skopeo", "docker.io", "containerd", "docker-registry"],
   },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: {

@@ -75,7 +75,7 @@ function overviewRow({ metrics: { artifacts }, select: { nodes } }: DashboardCon
   };
 }
 
-function trafficRow({ metrics: { artifacts }, select: { selected } }: DashboardContext): Row {
+function trafficRow({ metrics: { artifacts }, select: { nodes, selected } }: DashboardContext): Row {
   return {
     title: "Traffic",
     panels: [
@@ -96,6 +96,20 @@ function trafficRow({ metrics: { artifacts }, select: { selected } }: DashboardC
         description: "Verified blocks per second, by source. Reads from a peer or the bucket use the network.",
         unit: units.perSecond,
         queries: [sumBy(rate(selected(artifacts.blockReads)), "source")],
+      }),
+      timeSeries("Upstream fetches", {
+        width: 12,
+        description: "Manifests and blobs that the pull-through cache has stored per second, and its failures.",
+        unit: units.perSecond,
+        queries: [sumBy(rate(selected(artifacts.upstreamFetches)), "result")],
+      }),
+      timeSeries("Storage quotas", {
+        width: 12,
+        description: "The share of each storage quota that is in use. At 100%, pushes are rejected.",
+        unit: units.share,
+        minimum: 0,
+        queries: [maxBy(nodes(artifacts.quotaUsed), "repositories")],
+        mayBeEmpty: "no quota is set",
       }),
     ],
   };

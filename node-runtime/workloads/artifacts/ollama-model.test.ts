@@ -49,7 +49,6 @@ test("rejects malformed files, and models that Ollama would not run correctly", 
     [corrupt("chat_template", 4), /string of more than 262144 bytes/],
     [encodeGguf({}, []), /no general.architecture/],
     [createFile(chatMl, { "split.count": { type: "uint16", value: 2 } }), /split model/],
-    [createFile(undefined), /no chat template/],
     [createFile(`${chatMl}<think>`), /reasoning model/],
     [createFile("<|im_end|><|im_start|>assistant<|im_sep|>"), /none of the formats ChatML, /],
   ] as const) {

@@ -50,7 +50,8 @@ export function describeOllamaModel(metadata: GgufMetadata): { config: InlineBlo
   if (isSplit) throw unsupported("is one part of a split model", "merge the parts with `llama-gguf-split --merge`");
   const text = JSON.stringify({ model_format: "gguf", model_family: architecture, model_families: [architecture] });
   const config = { mediaType: "application/vnd.docker.container.image.v1+json", text };
-  if (hasPooling) return { config, layers: [] };
+  // An embedding model or a base model takes its prompt as it is.
+  if (hasPooling || chatTemplate === undefined) return { config, layers: [] };
   const format = detectChatFormat(chatTemplate);
   const layers = [
     { mediaType: "application/vnd.ollama.image.template", text: renderGoTemplate(format) },
@@ -60,8 +61,7 @@ export function describeOllamaModel(metadata: GgufMetadata): { config: InlineBlo
 }
 
 /** Recognizes a format by its tokens, because running an uploaded template would not be safe. */
-function detectChatFormat(chatTemplate: string | undefined): ChatFormat {
-  if (chatTemplate === undefined) throw unsupported("is not an embedding model, and has no chat template");
+function detectChatFormat(chatTemplate: string): ChatFormat {
   // These models use the tokens of the formats above, but their reasoning would end up in the response's content.
   if (/<\/?think>/.test(chatTemplate)) throw unsupported("has the chat template of a reasoning model");
   const source = chatTemplate.replaceAll(String.raw`\n`, "\n").replaceAll("' + '", "");

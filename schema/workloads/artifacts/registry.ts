@@ -5,4 +5,5 @@ export const registry: RegistrySpec = {
   pullPermission: "artifacts:pull",
   urlOption: "artifacts.external_url",
   getUrl: ({ artifacts }) => artifacts.externalUrl,
+  listMirrored: ({ artifacts: { upstreams = [] } }) => upstreams.map((upstream) => upstream.registry),
 };

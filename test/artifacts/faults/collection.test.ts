@@ -1,11 +1,23 @@
 /** Garbage collection while the registry is in use. */
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
+import { get, type IncomingMessage } from "node:http";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../support/until.ts";
-import { Client, fastCollection, indexType, listFiles, SingleNode, startMembers } from "../support.ts";
+import { base, startClockedNode } from "../clocked-node.ts";
+import {
+  Client,
+  fastCollection,
+  indexType,
+  listFiles,
+  mebibyte,
+  SingleNode,
+  startBucket,
+  startMembers,
+} from "../support.ts";
 
 test("for two minutes of constant collection on three members, every push and re-push can be pulled", async (t) => {
   const cluster = await startMembers(t, 3, fastCollection({}, "5s"));
@@ -47,8 +59,9 @@ test("for two minutes of constant collection on three members, every push and re
 test("retention deletes untagged versions, and keeps what tags, indexes and subjects reach", async (t) => {
   const node = await SingleNode.start(t, fastCollection({}, "3s"));
   const { client } = node;
+  // A pull would keep the manifest. Its blob goes with it.
   const exists = async (name: string, { digest }: { digest: string }) =>
-    (await client.send("GET", `/v2/${name}/manifests/${digest}`)).status === 200;
+    (await client.send("GET", `/v2/${name}/blobs/${digest}`)).status === 200;
   const pushIndex = async (name: string, tag: string) => {
     const children = [await client.pushImage(name, undefined), await client.pushImage(name, undefined)];
     const index = await client.pushManifest(name, tag, { manifests: children }, indexType);
@@ -87,4 +100,48 @@ test("retention deletes untagged versions, and keeps what tags, indexes and subj
   for (const { digest } of [...stable, ...newest]) await client.pull("kept", digest);
   await client.pullBlob("kept", unknown.digest);
   await client.pull("plain", byDigest.digest);
+});
+
+test("a download on one member outlasts the grace periods, while another member collects", async (t) => {
+  const cluster = await startMembers(t, 3, fastCollection({ block_size: "1Mi" }));
+  const leaderId = await cluster.leader();
+  const [leader, follower] = [cluster.setup(leaderId), cluster.setup(cluster.others(leaderId)[0] ?? "")];
+  const [client, bytes] = [new Client(leader), randomBytes(96 * mebibyte)];
+  await client.expect(201, "PUT", `${base}/slow`, bytes);
+  const download = await new Promise<IncomingMessage>((resolve) => get(`${follower.url}${base}/slow`, resolve));
+  await client.expect(204, "DELETE", `${base}/slow`);
+  await until(
+    "only the download's blob waits",
+    30_000,
+    async () => (await client.metric("garbage_bytes")) === bytes.length || undefined,
+  );
+  await delay(3_000);
+  assert.equal((await client.expect(200, "POST", `${base}/-/garbage-collection`)).json["waiting_blobs"], 1);
+  assert.ok(bytes.equals(await buffer(download)));
+  await until(
+    "it is freed",
+    30_000,
+    async () => ((await client.metric("garbage_collected_bytes_total")) ?? 0) > bytes.length || undefined,
+  );
+});
+
+test("collection continues past an object that it cannot delete, and reports only what it has freed", async (t) => {
+  const bucket = await startBucket(t);
+  const { client, collect, skipHours } = await startClockedNode(t, { storage: bucket.storage, block_size: "64Ki" });
+  const blobs = Array.from({ length: 5 }, () => randomBytes(3 * 65_536));
+  for (const blob of blobs) await client.pushBlob("app", blob);
+  bucket.undeletable = blobs.slice(0, 2).map((blob) => hash("sha256", blob.subarray(65_536, 2 * 65_536)));
+  skipHours(24);
+  await collect();
+  skipHours(24);
+  const report = { released_bytes: 15 * 65_536, freed_bytes: 13 * 65_536, failed_blobs: 2 };
+  assert.partialDeepStrictEqual(await collect(), report);
+  assert.equal((await listFiles(join(bucket.directory, "blocks"))).length, 2);
+  await until(
+    "they still count as garbage",
+    30_000,
+    async () => (await client.metric("garbage_bytes")) === 6 * 65_536 || undefined,
+  );
+  bucket.undeletable = [];
+  assert.partialDeepStrictEqual(await collect(), { released_bytes: 0, freed_bytes: 2 * 65_536, failed_blobs: 0 });
 });

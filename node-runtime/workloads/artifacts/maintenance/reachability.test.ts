@@ -13,6 +13,7 @@ const repository = fc
         children: fc.array(fc.nat(), { maxLength: 2 }),
         blobs: fc.array(fc.nat(5), { maxLength: 2 }),
         subject: fc.option(fc.nat(12), { freq: 2 }),
+        attachedTo: fc.option(fc.nat(12), { freq: 2 }),
         kind: fc.constantFrom("plain", "plain", "orphaned", "version", "version", "tagged", "protected"),
       }),
       { maxLength: 12 },
@@ -41,7 +42,9 @@ const repository = fc
     return {
       manifests,
       retention,
-      attachments: [],
+      attachments: specs.flatMap(({ attachedTo }, index) =>
+        attachedTo === null ? [] : [{ digest: `m${index}`, subject: `m${attachedTo}` }],
+      ),
       tagged: new Set(ofKind("tagged").map((index) => `m${index}`)),
       versions: ofKind("version", "tagged").map((index) => ({ digest: `m${index}`, createdAt: index * day })),
       links: new Map(digests.map((digest) => [digest, ofKind("protected").some((index) => digest === `m${index}`)])),
@@ -57,6 +60,13 @@ test("after any number of the planned deletions, every remaining manifest is com
         const { subject = "" } = remaining.get(digest) ?? {};
         assert.ok(!state.tagged.has(digest) && state.links.get(digest) === false);
         assert.ok(!state.manifests.has(subject) || manifests.includes(subject), "a referrer stays with its subject");
+        for (const attachment of state.attachments.filter((each) => each.digest === digest)) {
+          const isAbandoned = !state.manifests.has(attachment.subject) && state.manifests.get(digest)?.orphaned;
+          assert.ok(
+            isAbandoned === true || manifests.includes(attachment.subject),
+            "a signature stays with its subject",
+          );
+        }
         remaining.delete(digest);
         for (const { references } of remaining.values()) assert.ok(!references.includes(digest));
       }

@@ -118,7 +118,7 @@ export function ownershipRoutes(parent: FastifyInstance, { ownership }: RouteDep
   app.post(
     url,
     {
-      config,
+      config: { ...config, destructive: true },
       schema: {
         tags,
         summary: "Take ownership of the bucket after a restore",

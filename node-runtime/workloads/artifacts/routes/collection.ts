@@ -31,7 +31,7 @@ export function collectionRoutes(parent: FastifyInstance, { collector, stopping,
   parent.withTypeProvider<ZodTypeProvider>().post(
     `${base}/-/garbage-collection`,
     {
-      config: { access: "admin", untimed: true, anyRegion: true },
+      config: { access: "admin", untimed: true, anyRegion: true, destructive: true },
       schema: {
         tags,
         summary: "Collect garbage now, or list what would be removed",

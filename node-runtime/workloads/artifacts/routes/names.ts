@@ -252,11 +252,17 @@ function retentionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     keep_versions: z.int().min(1).max(1_000_000).nullish(),
     max_age: duration({ min: "1s", max: "36500d" }).nullish(),
   });
-  app.put(url, { config: deleteConfig, schema: { ...schema, summary: "Set the retention policy", body } }, (request) =>
-    change(request, {
-      keepVersions: request.body.keep_versions ?? undefined,
-      maxAge: request.body.max_age ?? undefined,
-    }),
+  app.put(
+    url,
+    {
+      config: { ...deleteConfig, destructive: true },
+      schema: { ...schema, summary: "Set the retention policy", body },
+    },
+    (request) =>
+      change(request, {
+        keepVersions: request.body.keep_versions ?? undefined,
+        maxAge: request.body.max_age ?? undefined,
+      }),
   );
   app.delete(
     url,

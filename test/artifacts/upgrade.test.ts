@@ -1,0 +1,59 @@
+/** The artifacts and backups of an earlier release, whose signatures were versions. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { symlink } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
+import { ensureOldPackage } from "../procedures/old-release.ts";
+import { run } from "../support/command.ts";
+import { spawnNode } from "../support/running-cluster.ts";
+import { folderFor } from "../support/temporary.ts";
+import { root } from "../support/toolchain.ts";
+import { until } from "../support/until.ts";
+import { base } from "./clocked-node.ts";
+import { mebibyte, sign, SingleNode } from "./support.ts";
+
+test("the data and a backup of e01566e1 open whole, and its signatures stop being versions", async (t) => {
+  const [unpacked, folder] = [folderFor(t), await createBackupFolder(t)];
+  await run("tar", ["-xf", await ensureOldPackage()], { cwd: unpacked });
+  await symlink(join(root, "node_modules"), join(unpacked, "node_modules"));
+  const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };
+  const node = await SingleNode.create(t, { backup });
+  node.running = await spawnNode({
+    ...node.setup,
+    command: join(unpacked, "package/dist/kit/runtime/quorumkit-node.mjs"),
+  });
+  const bytes = randomBytes(9 * mebibyte);
+  const file = { digest: String((await node.client.expect(201, "PUT", `${base}/model`, bytes)).json["manifest"]) };
+  const first = await sign(node.client, "model", file);
+  const second = await sign(node.client, "model", file, first.layers);
+  const third = await sign(node.client, "model", file, second.layers);
+  for (const tag of ["pr-1", "pr-2", "pr-3"]) await node.client.pushImage("app", tag);
+  await node.client.reject(409, "not-a-file", "GET", `${base}/model`);
+  // The first call may join a backup that began earlier.
+  for (const _call of [1, 2]) assert.equal((await runProcess("backup-data", "--config", node.setup.file)).code, 0);
+  await node.stop("SIGTERM");
+
+  const restored = await SingleNode.create(t, { backup: { ...backup, enabled: false } });
+  await expectRestore("--config", restored.setup.file, "--backup-id", "latest");
+  for (const each of [restored, node]) {
+    await each.start();
+    const { client } = each;
+    const download = await until("the file is the default", 10_000, async () => {
+      const { versions } = (await client.expect(200, "GET", `${base}/model/-/versions`)).json;
+      assert.equal((versions as unknown[]).length, 1);
+      return client.expect(200, "GET", `${base}/model`);
+    });
+    assert.ok(download.bytes.equals(bytes));
+    for (const reference of ["latest", third.tag, first.digest, second.digest]) await client.pull("model", reference);
+    const listExpired = async (keep: object) => {
+      const rules = { tags: [{ repositories: ["*"], tags: ["*"], ...keep }] };
+      const { json } = await client.expect(200, "POST", `${base}/-/garbage-collection?dry_run=true`, rules);
+      return (json["repositories"] as { tags: { tag: string }[] }[]).flatMap(({ tags }) => tags.map(({ tag }) => tag));
+    };
+    assert.deepEqual(await listExpired({ keep_last: 1 }), ["pr-1", "pr-2"]);
+    assert.deepEqual(await listExpired({ keep_pushed_within: "1h" }), []);
+    for (const tag of ["pr-1", "pr-2", "pr-3"]) await client.pull("app", tag);
+  }
+});
