@@ -71,6 +71,6 @@ test("API keys, repository limits and anonymous pulls", async (t) => {
     await oras.run("pull", `${host}/library/app:v1`);
     await assertFileDigest(oras, "file", digest);
   }
-  await assert.rejects(anonymous.run("pull", `${host}/other/app:v1`), /credential not found/);
-  await assert.rejects(anonymous.run("push", `${host}/library/app:v2`), /credential not found/);
+  await assert.rejects(anonymous.run("pull", `${host}/other/app:v1`), /log in with an API key/);
+  await assert.rejects(anonymous.run("push", `${host}/library/app:v2`), /log in with an API key/);
 });
