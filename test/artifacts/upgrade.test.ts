@@ -32,7 +32,8 @@ test("the data and a backup of e01566e1 open whole, and its signatures stop bein
   for (const tag of ["pr-1", "pr-2", "pr-3"]) await node.client.pushImage("app", tag);
   await node.client.reject(409, "not-a-file", "GET", `${base}/model`);
   // The first call may join a backup that began earlier.
-  for (const _call of [1, 2]) assert.equal((await runProcess("backup-data", "--config", node.setup.file)).code, 0);
+  for (let call = 0; call < 2; call += 1)
+    assert.equal((await runProcess("backup-data", "--config", node.setup.file)).code, 0);
   await node.stop("SIGTERM");
 
   const restored = await SingleNode.create(t, { backup: { ...backup, enabled: false } });

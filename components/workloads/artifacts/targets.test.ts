@@ -15,8 +15,13 @@ const maif = { name: "orders", system: "maif" };
 
 describe("network policies", () => {
   /** Returns which of these ports a pod reaches at another pod or an address. */
-  function listOpenPorts(storage: object, from: PodComponent, to: PodComponent | { address: string }): number[] {
-    const spec = createSpec({ ...maif, gateways: 1, artifacts: { storage } });
+  function listOpenPorts(
+    storage: object,
+    from: PodComponent,
+    to: PodComponent | { address: string },
+    upstreams?: object[],
+  ): number[] {
+    const spec = createSpec({ ...maif, gateways: 1, artifacts: { storage, upstreams } });
     const policies = planPolicies(toLayout(spec)).map(({ manifest }) => manifest as unknown as Policy);
     const pod = (component: PodComponent): Endpoint => ({ namespace: "orders", labels: commonLabels(spec, component) });
     const connection = { from: pod(from), to: typeof to === "string" ? pod(to) : to };
@@ -40,11 +45,20 @@ describe("network policies", () => {
     }
     assert.deepEqual(listOpenPorts({ backend: "s3", s3 }, "load-balancer", bucket), []);
   });
+
+  test("members and gateways reach the upstream registries", () => {
+    const upstreams = [{ registry: "docker.io" }, { registry: "old.test", url: "http://192.0.2.7:9000" }];
+    for (const from of nodes) {
+      assert.deepEqual(listOpenPorts({}, from, { address: "192.0.2.7" }, upstreams), [443, 9000]);
+      assert.deepEqual(listOpenPorts({}, from, { address: "192.0.2.8" }, upstreams), [443]);
+    }
+  });
 });
 
-test("the bucket's keys are only in a Secret on Kubernetes, and only in the secret part of a node config", () => {
+test("the bucket's keys and an upstream's password are only in a Secret on Kubernetes, and only in the secret part of a node config", () => {
   const s3 = { bucket: "blocks", accessKeyId: "hidden-id", secretAccessKey: "hidden-key" };
-  const args = { ...maif, members: 3, artifacts: { storage: { backend: "s3", s3 } } };
+  const upstreams = [{ registry: "docker.io" }, { registry: "ghcr.io", username: "acme", password: "hidden-password" }];
+  const args = { ...maif, members: 3, artifacts: { storage: { backend: "s3", s3 }, upstreams } };
   const hasKey = (value: unknown): boolean => JSON.stringify(value).includes("hidden-");
   const objects = planKubernetes({ ...args, gateways: 1, target: { kind: "kubernetes" } }).value?.objects;
   assert.deepEqual(

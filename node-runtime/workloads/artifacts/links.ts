@@ -103,7 +103,8 @@ export class Links {
       const link = await read(store, linkKey);
       const blob = await read(store, keys.blob(digest, link?.value.class ?? dataClass));
       if (blob === undefined) return undefined;
-      await using _reservation = await storageQuotas.reserve(name, blob.value.size, { digest });
+      await using quota = await storageQuotas.reserve(name, { digest });
+      quota.grow(blob.value.size);
       const linked = { size: blob.value.size, class: link?.value.class ?? dataClass };
       const counted = link === undefined ? [put(blob.key, { ...blob.value, links: blob.value.links + 1 })] : [];
       await commit(

@@ -139,17 +139,16 @@ export class StorageQuotas {
   }
 
   /**
-   * Counts an upload or a mount until the store has it.
+   * Counts an upload or a mount until the store has it. The reservation starts empty.
    * @param digest that of a mounted blob. It costs nothing in a quota that already counts it
    * @throws ApiProblem, StoreError
    */
   async reserve(
     repository: string,
-    size: number,
     { uploadId, digest }: { uploadId?: string; digest?: string } = {},
   ): Promise<QuotaReservation> {
     const quotas = (await this.list(repository)).filter(({ usage }) => !usage.has(digest));
-    const claim = { repository, key: uploadId === undefined ? undefined : keys.upload(uploadId), size };
+    const claim = { repository, key: uploadId === undefined ? undefined : keys.upload(uploadId), size: 0 };
     const grow = (wanted: number): void => {
       for (const { quota, limit, usage } of quotas) {
         const others = [...this.#claims].filter((other) => other !== claim);
@@ -162,7 +161,6 @@ export class StorageQuotas {
       }
       claim.size = wanted;
     };
-    grow(size);
     if (quotas.length > 0) this.#claims.add(claim);
     return {
       grow,

@@ -83,7 +83,8 @@ export class Uploads {
     }
     admission.checkSize(length);
     (await this.#countIfFull(admission.reserve(length)))[Symbol.dispose]();
-    await (await storageQuotas.reserve(repository, length))[Symbol.asyncDispose]();
+    await using quota = await storageQuotas.reserve(repository);
+    quota.grow(length);
     const [id, epoch] = [await ownership.createId(dataClass), await ensureRandom(store, keys.epoch)];
     const { revision } = await store.txn({
       then: [put(keys.upload(id), { repository, epoch, size: 0, touchedAt: now() })],
@@ -257,8 +258,8 @@ export class Uploads {
     const { keepsPartial } = options;
     admission.checkSize(upload.size + (body.length ?? 0));
     using reservation = await admission.reserve(body.length ?? 0);
-    const uploadId = upload.id;
-    await using quota = await storageQuotas.reserve(upload.repository, upload.size + (body.length ?? 0), { uploadId });
+    await using quota = await storageQuotas.reserve(upload.repository, { uploadId: upload.id });
+    quota.grow(upload.size + (body.length ?? 0));
     const running = this.#takeHash(upload, options.algorithm);
     if (!upload.isClaimed) await this.#update(upload, upload.size, [removeListsFrom(upload)]);
     const writer = new BlockWriter(upload.id, blocks, settings().blockSize);

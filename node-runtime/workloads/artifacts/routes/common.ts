@@ -1,4 +1,6 @@
 /** What the routes of both APIs share: their dependencies, access control and request bodies. */
+import { Readable } from "node:stream";
+import { finished } from "node:stream/promises";
 import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { readStreamedBody } from "../../../http/streamed-body.ts";
@@ -117,5 +119,5 @@ export function readBody({ settings }: RouteDeps, { raw, headers }: FastifyReque
 
 /** A client that is still sending may miss the response. */
 export async function discardBody(deps: RouteDeps, request: FastifyRequest): Promise<void> {
-  for await (const _chunk of readBody(deps, request).chunks);
+  await finished(Readable.from(readBody(deps, request).chunks).resume());
 }
