@@ -1420,7 +1420,7 @@ export interface ArtifactsArgs {
   quotas?: Input<Input<ArtifactsQuotasItemArgs>[]>;
   /** The registries that this one is a pull-through cache for. Apply mode: hot. Since 0.1.0. */
   upstreams?: Input<Input<ArtifactsUpstreamsItemArgs>[]>;
-  /** The Ollama servers that may pull private models. Apply mode: hot. Since 0.1.0. */
+  /** The Ollama servers that may pull private models. It needs `external_url`. Apply mode: hot. Since 0.1.0. */
   ollamaKeys?: Input<Input<ArtifactsOllamaKeysItemArgs>[]>;
   /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Apply mode: hot. Since 0.1.0. */
   externalUrl?: Input<string>;

@@ -1,6 +1,6 @@
 /** Tokens, the three permissions, and storage quotas. */
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
+import { generateKeyPairSync, hash, randomBytes, sign } from "node:crypto";
 import { get, type IncomingMessage } from "node:http";
 import { test } from "node:test";
 import { until } from "../support/until.ts";
@@ -86,6 +86,35 @@ test("a token has only its scopes and its key's rights, works only in the regist
   );
 });
 
+test("an Ollama signature counts only for this registry, and a download URL only for its blob", async (t) => {
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  const raw = Buffer.from(publicKey.export({ format: "jwk" }).x ?? "", "base64url");
+  const ssh = Buffer.concat([Buffer.from("\0\0\0\vssh-ed25519\0\0\0 "), raw]).toString("base64");
+  const artifacts = {
+    external_url: "https://maif.test",
+    ollama_keys: [{ public_key: `ssh-ed25519 ${ssh}`, repositories: ["m"] }],
+  };
+  const { address, client, skipHours } = await startClockedNode(t, artifacts, { security });
+  const layer = randomBytes(10);
+  await new Client(address, basic("ci")).pushImage("m", "v1", layer);
+  const path = `/v2/token?scope=repository:m:*&ts=${Math.floor(Date.now() / 1000)}`;
+  const signedFor = (origin: string) => {
+    const signature = sign(null, Buffer.from(`GET,${origin}${path},${btoa(hash("sha256", ""))}`), privateKey);
+    return { authorization: `${ssh}:${signature.toString("base64")}`, "x-quorumkit-origin": origin };
+  };
+  await client.expect(403, "GET", path, undefined, signedFor("https://other.test"));
+  const { json } = await client.expect(200, "GET", path, undefined, signedFor("https://maif.test"));
+  const ollama = new Client(address, { authorization: `Bearer ${String(json["token"])}` });
+  await ollama.expect(401, "DELETE", "/v2/m/manifests/v1");
+  const url = (await ollama.expect(200, "GET", `/v2/m/blobs/${digestOf(layer)}`)).headers.get("location") ?? "";
+  skipHours(2);
+  await client.expect(403, "GET", path, undefined, signedFor("https://maif.test"));
+  const [blob = "", token] = url.split("?token=");
+  assert.equal((await client.expect(200, "GET", url)).headers.get("location"), blob);
+  await client.expect(401, "GET", `/v2/m/blobs/${digestOf(Buffer.from("{}"))}?token=${token}`);
+  await client.expect(401, "GET", blob, undefined, { authorization: `Bearer ${token}` });
+});
+
 test("revoking a key ends its tokens at once, and the challenge names only an address that is known", async (t) => {
   const node = await SingleNode.start(t, { security });
   const { client } = await until("tokens are available", 5_000, () => getToken(node.setup, "ci"));
@@ -159,5 +188,6 @@ test("a quota counts distinct blobs and open uploads, also of concurrent pushes,
   skipHours(48);
   await collect();
   assert.equal(await used(), 0);
-  await client.expect(201, "PUT", `${base}/team/a`, large);
+  for (let attempt = 0; attempt < 2; attempt += 1)
+    await client.expect(201, "PUT", `${base}/team/a`, large, { "idempotency-key": "1" });
 });

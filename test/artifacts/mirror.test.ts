@@ -10,6 +10,7 @@ import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { stringify } from "yaml";
 import { planContainerdFiles } from "../../components/plan/registry.ts";
+import { startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
 import { startDedicatedDocker } from "../support/docker.ts";
 import { freePorts } from "../support/ports.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -102,7 +103,7 @@ for (const { name, start } of topologies) {
     await upstream.push("library/base:v2");
     assert.deepEqual((await client.expect(200, "GET", "/v2/docker.io/base/tags/list")).json["tags"], ["v1", "v2"]);
     await client.reject(404, "MANIFEST_UNKNOWN", "GET", "/v2/docker.io/base/manifests/v3");
-    await client.reject(404, "MANIFEST_UNKNOWN", "GET", "/v2/docker.io/team/app/manifests/v1");
+    await client.reject(404, "NAME_UNKNOWN", "GET", "/v2/docker.io/team/app/manifests/v1");
     for (const cached of ["docker.io/team/app", "library/base"])
       await client.reject(403, "DENIED", "POST", `/v2/${cached}/blobs/uploads/`);
 
@@ -142,6 +143,34 @@ test("it gets tokens from the upstream, follows deletions, and evicts what nobod
   assert.deepEqual(await listVersions(name), [1]);
   await client.pull(name, "used");
   assert.equal(await client.metric('upstream_fetches_total{result="stored"}'), 7);
+});
+
+test("a full quota, a proxy's 404 and a new upstream hide nothing", async (t) => {
+  const origin = (await startClockedNode(t)).client;
+  let hasBackend = true;
+  const url = await startServer(t, ({ url: path = "" }, response) => {
+    response.writeHead(hasBackend ? 307 : 404, { location: origin.url + path }).end("404 page not found");
+  });
+  const immutable_tags = [{ repositories: ["*"], tags: ["*"] }];
+  const before = await startClockedNode(t, { immutable_tags });
+  const { digest } = await before.client.pushImage("docker.io/pushed", "v1");
+  await before.node.stop();
+  const quotas = [{ repositories: ["docker.io/*"], max_size: "1Mi" }];
+  const artifacts = { immutable_tags, quotas, upstreams: [{ registry: "docker.io", url, tag_ttl: "0s" }] };
+  const node = await startTestNode(t, { system: "maif", artifacts }, { dataDirectory: before.node.dataDirectory });
+  const client = connect(node.url);
+  await origin.pushImage("library/pushed", "v1");
+  assert.equal(digestOf((await client.expect(200, "GET", "/v2/docker.io/pushed/manifests/v1")).bytes), digest);
+  await client.expect(409, "DELETE", "/v2/docker.io/pushed/manifests/v1");
+  for (const size of [100, 2 * mebibyte, 100]) {
+    const moved = await origin.pushImage("library/app", "v1", randomBytes(size));
+    await client.pull("docker.io/app", "v1");
+    assert.equal(digestOf((await client.expect(200, "GET", "/v2/docker.io/app/manifests/v1")).bytes), moved.digest);
+  }
+  hasBackend = false;
+  await client.pull("docker.io/app", "v1");
+  await client.expect(204, "DELETE", `${base}/docker.io/app`);
+  await node.stop();
 });
 
 test("it verifies digests, streams a blob while it arrives, and keeps its credential from other hosts", async (t) => {

@@ -48,7 +48,10 @@ for (const { name, start } of topologies) {
   test(`${name}: pulls a public model, also after removing it, and a private one only with its key`, async (t) => {
     const [ollama, trusted] = [await startClient(t), await startClient(t)];
     const ollama_keys = [{ public_key: trusted.publicKey, repositories: ["team/*"] }];
-    const host = await start(t, { ...withAuth, artifacts: { ...withAuth["artifacts"], ollama_keys } });
+    const host = await start(t, (external_url) => ({
+      ...withAuth,
+      artifacts: { ...withAuth["artifacts"], ollama_keys, external_url },
+    }));
     const [publicModel, privateModel] = [`${host}/library/tiny`, `${host}/team/tiny`];
     for (const model of [publicModel, privateModel, `${host}/other/tiny`]) await pushModel(t, model);
     await assert.rejects(ollama.pull(privateModel), /add .*ssh-ed25519 .* to artifacts.ollama_keys/);

@@ -9,6 +9,10 @@ import { until } from "../support/until.ts";
 
 type Config = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
+type ConfigFor = Config | ((url: string) => Config);
+
+const resolve = (config: ConfigFor, url: string): Config => (typeof config === "function" ? config(url) : config);
+
 /** `admin` may use every repository, and `team` only `team/*`. */
 export const keys = { admin: "key-for-all-repositories", team: "key-for-one-team-only" } as const;
 
@@ -27,8 +31,9 @@ export const withAuth: Config = {
 };
 
 /** @returns the node's host and port */
-export async function startSingleNode(t: TestContext, config: Config = {}): Promise<string> {
-  const setup = await createNodeSetup({ system: "maif", ...config });
+export async function startSingleNode(t: TestContext, config: ConfigFor = {}): Promise<string> {
+  const setup = await createNodeSetup({ system: "maif" });
+  await setup.write(resolve(config, setup.url));
   const node = await spawnNode(setup);
   t.after(async () => {
     node.process.kill();
@@ -41,11 +46,14 @@ export async function startSingleNode(t: TestContext, config: Config = {}): Prom
 /** @returns the load balancer's host and port, once it uses all members */
 async function startBalancedCluster(
   t: TestContext,
-  config: Config = {},
+  config: ConfigFor = {},
   loadBalancer: Readonly<Record<string, unknown>> = {},
 ): Promise<string> {
-  const { cluster } = await RunningCluster.start(t, 3, { system: "maif", ...config });
   const [port = 0, status = 0, metrics = 0, requests = 0] = await freePorts(4);
+  const { cluster } = await RunningCluster.start(t, 3, {
+    system: "maif",
+    ...resolve(config, `http://127.0.0.1:${port}`),
+  });
   const { value: spec, errors } = readClusterSpec({
     name: "test",
     system: "maif",

@@ -56,6 +56,8 @@ test("repeated requests have the same result", async (t) => {
     assert.deepEqual((await client.expect(201, "PUT", `${base}/counter`, bytes, keyed)).json, json);
     await client.reject(409, "conflict", "PUT", `${base}/counter`, randomBytes(10), keyed);
     assert.deepEqual(await listVersions("counter"), [2, 1]);
+    await twice(201, "PUT", `${base}/counter?tag=other`, bytes, { "idempotency-key": "build 7" });
+    await client.expect(200, "GET", `${base}/counter?tag=other`);
   });
 
   await t.test("the parts and the end of a resumable upload", async () => {

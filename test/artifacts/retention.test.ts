@@ -80,6 +80,13 @@ test("signatures are not versions, and go with their subject", async (t) => {
   skipHours(day);
   await collect();
   assert.deepEqual(await listTags("model"), [second, elsewhere.tag].sort());
+
+  const [a = "", b = ""] = ["a", "b"].map((digit) => `sha256-${digit.repeat(64)}.sbom`);
+  for (const tag of [a, b]) await client.pushImage("sboms", tag, Buffer.from("the same for both"));
+  await client.pushImage("sboms", a);
+  skipHours(day);
+  await collect();
+  assert.deepEqual(await listTags("sboms"), [a, b]);
 });
 
 for (const keep_versions of [undefined, 3]) {

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
 import { ensureOldPackage } from "../procedures/old-release.ts";
 import { run } from "../support/command.ts";
@@ -20,10 +21,8 @@ test("the data and a backup of e01566e1 open whole, and its signatures stop bein
   await symlink(join(root, "node_modules"), join(unpacked, "node_modules"));
   const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };
   const node = await SingleNode.create(t, { backup });
-  node.running = await spawnNode({
-    ...node.setup,
-    command: join(unpacked, "package/dist/kit/runtime/quorumkit-node.mjs"),
-  });
+  const old = { ...node.setup, command: join(unpacked, "package/dist/kit/runtime/quorumkit-node.mjs") };
+  node.running = await spawnNode(old);
   const bytes = randomBytes(9 * mebibyte);
   const file = { digest: String((await node.client.expect(201, "PUT", `${base}/model`, bytes)).json["manifest"]) };
   const first = await sign(node.client, "model", file);
@@ -57,4 +56,17 @@ test("the data and a backup of e01566e1 open whole, and its signatures stop bein
     assert.deepEqual(await listExpired({ keep_pushed_within: "1h" }), []);
     for (const tag of ["pr-1", "pr-2", "pr-3"]) await client.pull("app", tag);
   }
+
+  // After a rollback, the old release serves it all, and the next upgrade knows that it has recorded no pulls.
+  await node.stop("SIGTERM");
+  await node.setup.write({ artifacts: { garbage_collection: { grace_period: "1s" } } });
+  node.running = await spawnNode(old);
+  await node.client.expect(200, "POST", `${base}/-/garbage-collection`);
+  for (const reference of ["latest", third.tag]) await node.client.pull("model", reference);
+  await node.stop("SIGTERM");
+  await delay(10_000);
+  await node.start();
+  const rules = { tags: [{ repositories: ["*"], tags: ["*"], keep_pulled_within: "10s" }] };
+  const { json } = await node.client.expect(200, "POST", `${base}/-/garbage-collection?dry_run=true`, rules);
+  assert.equal(json["expired_tags"], 0);
 });

@@ -55,7 +55,7 @@ describe("network policies", () => {
   });
 });
 
-test("the bucket's keys and an upstream's password are only in a Secret on Kubernetes, and only in the secret part of a node config", () => {
+test("the bucket's keys and an upstream's password are only in Secrets on Kubernetes, and only in the secret part of a node config", () => {
   const s3 = { bucket: "blocks", accessKeyId: "hidden-id", secretAccessKey: "hidden-key" };
   const upstreams = [{ registry: "docker.io" }, { registry: "ghcr.io", username: "acme", password: "hidden-password" }];
   const args = { ...maif, members: 3, artifacts: { storage: { backend: "s3", s3 }, upstreams } };
@@ -63,7 +63,11 @@ test("the bucket's keys and an upstream's password are only in a Secret on Kuber
   const objects = planKubernetes({ ...args, gateways: 1, target: { kind: "kubernetes" } }).value?.objects;
   assert.deepEqual(
     objects?.filter(hasKey).map(({ manifest, secret }) => [manifest.kind, secret]),
-    [["Secret", true]],
+    // The password is a hot option, and the bucket's keys are not.
+    [
+      ["Secret", true],
+      ["Secret", true],
+    ],
   );
   const [node] = planCompose({ ...args, target: { kind: "compose" } }).value?.plan.nodes ?? [];
   assert.ok(node);

@@ -20,7 +20,6 @@ import {
 } from "./layout.ts";
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
-import { findUpstream } from "./mirror/names.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
 import { isAttachment, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
 import type { Commit } from "./transactions.ts";
@@ -194,7 +193,7 @@ export class Catalog {
     const key = keys.tag(name, condition.tag);
     return locks.update(name, async (commit) => {
       if ((await store.get(key)) === null) throw manifestNotFound(name, `tag ${condition.tag}`);
-      this.#requireMutable(name, condition.tag);
+      await this.#requireMutable(name, condition.tag);
       await this.check(name, condition);
       await commit([remove(key)]);
     });
@@ -211,7 +210,7 @@ export class Catalog {
       if (manifest === undefined) throw manifestNotFound(name, `manifest ${digest}`);
       await this.#requireUnreferenced(name, digest);
       const tags = await (await reverseIndex.open(store, keys.tag(name)))(digest);
-      for (const tag of tags) this.#requireMutable(name, tag);
+      for (const tag of tags) await this.#requireMutable(name, tag);
       await orphanDependents(store, commit, name, digest, manifest);
       const removals = tags.map((tag) => remove(keys.tag(name, tag)));
       while (removals.length > maxTagsPerTransaction) await commit(removals.splice(0, maxTagsPerTransaction));
@@ -242,7 +241,7 @@ export class Catalog {
     return locks.update(name, async (commit) => {
       if ((await store.get(keys.repository(name))) === null) throw repositoryNotFound(name);
       if (settings().immutableTags?.some(({ repositories }) => matchesAny(repositories, name)) === true) {
-        for await (const { suffix: tag } of scan(store, keys.tag(name))) this.#requireMutable(name, tag);
+        for await (const { suffix: tag } of scan(store, keys.tag(name))) await this.#requireMutable(name, tag);
       }
       const prefixes = [keys.tag(name), keys.version(name), keys.manifest(name), keys.referrer(name)];
       const tombstone = put(keys.tombstone(name, "*"), { references: [] });
@@ -263,13 +262,14 @@ export class Catalog {
     });
   }
 
-  isImmutable(name: string, tag: string): boolean {
-    const { immutableTags = [], upstreams } = this.#deps.settings();
-    return immutableTags.some((rule) => selectsTag(rule, name, tag)) && findUpstream(upstreams, name) === undefined;
+  async isImmutable(name: string, tag: string): Promise<boolean> {
+    const { store, settings } = this.#deps;
+    if (settings().immutableTags?.some((rule) => selectsTag(rule, name, tag)) !== true) return false;
+    return (await read(store, keys.repository(name)))?.value.isCache !== true;
   }
 
-  #requireMutable(name: string, tag: string): void {
-    if (!this.isImmutable(name, tag)) return;
+  async #requireMutable(name: string, tag: string): Promise<void> {
+    if (!(await this.isImmutable(name, tag))) return;
     const detail = `the tag ${name}:${tag} is immutable (artifacts.immutable_tags), so it cannot be moved or deleted`;
     throw artifactProblem("immutable-tag", detail);
   }
@@ -277,11 +277,12 @@ export class Catalog {
   /** A request that is repeated finds its tag at the digest already, and succeeds whatever its condition (RFC 9110). */
   async #checkMove(name: string, tags: readonly string[], digest: string, condition: Condition): Promise<void> {
     const isConditional = (condition.ifMatch ?? condition.ifNoneMatch) !== undefined;
-    for (const tag of tags.filter((each) => isConditional || this.isImmutable(name, each))) {
+    for (const tag of tags) {
+      if (!isConditional && !(await this.isImmutable(name, tag))) continue;
       const current = (await read(this.#deps.store, keys.tag(name, tag)))?.value.digest;
       if (current === digest) continue;
       await this.check(name, condition);
-      if (current !== undefined) this.#requireMutable(name, tag);
+      if (current !== undefined) await this.#requireMutable(name, tag);
     }
   }
 
@@ -305,15 +306,21 @@ export class Catalog {
     ];
     const created = isNewVersion ? { ...origin, version: lastVersion } : undefined;
     if (created !== undefined) operations.push(put(keys.version(name, lastVersion), created));
-    const [first = ""] = tags;
-    // To add a signature, cosign replaces the manifest with one that has another layer.
-    const replaced = subjectOfTag(first) === undefined ? undefined : await read(store, keys.tag(name, first));
-    if (replaced && replaced.value.digest !== digest)
-      operations.push(...(await orphan(store, name, replaced.value.digest)));
+    operations.push(...(await this.#orphanReplaced(name, tags[0] ?? "", digest)));
     for (const tag of new Set(tags)) {
       operations.push(put(keys.tag(name, tag), { digest, version: version ?? noVersion, taggedAt: createdAt }));
     }
     return { operations, created };
+  }
+
+  /** To add a signature, cosign replaces the manifest with one that has another layer. */
+  async #orphanReplaced(name: string, tag: string, digest: string): Promise<Operation[]> {
+    const { store, reverseIndex } = this.#deps;
+    const replaced =
+      subjectOfTag(tag) === undefined ? undefined : (await read(store, keys.tag(name, tag)))?.value.digest;
+    if (replaced === undefined || replaced === digest) return [];
+    const findTags = await reverseIndex.open(store, keys.tag(name));
+    return (await findTags(replaced, 2)).length > 1 ? [] : orphan(store, name, replaced);
   }
 
   async #requireUnreferenced(name: string, digest: string): Promise<void> {

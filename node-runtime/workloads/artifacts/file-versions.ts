@@ -27,8 +27,8 @@ const searchedVersions = 100;
 /** Without a key, the same upload counts as a retry for this long. */
 const retryMilliseconds = 3_600_000;
 
-function identify({ author, key }: FileRequest): string | undefined {
-  return key === undefined ? undefined : hash("sha256", JSON.stringify([author, key]), "base64url").slice(0, 22);
+function identify({ author, tag, key }: FileRequest): string | undefined {
+  return key === undefined ? undefined : hash("sha256", JSON.stringify([author, tag, key]), "base64url").slice(0, 22);
 }
 
 /** Returns the version that an earlier request with this key has created. */
@@ -42,12 +42,14 @@ export async function findByKey({ store }: Deps, request: FileRequest): Promise<
 
 /** Returns the version that an upload of the same file would only duplicate. */
 async function findByTag({ store, catalog, now }: Deps, request: FileRequest): Promise<VersionRecord | undefined> {
-  const { name, tag, condition, author } = request;
+  const { name, tag, condition, author, key } = request;
   // Two clients that race with the same content must not both win.
   if ((condition.ifMatch ?? condition.ifNoneMatch) !== undefined) return undefined;
   const number = (await read(store, keys.tag(name, tag)))?.value.version;
   if (number === undefined) return undefined;
-  if (catalog.isImmutable(name, tag)) return (await read(store, keys.version(name, number)))?.value;
+  if (await catalog.isImmutable(name, tag)) return (await read(store, keys.version(name, number)))?.value;
+  // A new key must be recorded, which needs a new version.
+  if (key !== undefined) return undefined;
   const newest = await findNewestVersion(store, name);
   const isRetry =
     newest?.version === number && newest.createdBy === author && now() - newest.createdAt < retryMilliseconds;
@@ -65,9 +67,13 @@ async function findEarlier(
   if (version === undefined || record === undefined) return undefined;
   if (isDeepStrictEqual(record.file, file)) return { digest: version.digest, record, version };
   if (keyed === undefined) return undefined;
-  throw new ApiProblem(
+  throw reusedKey(keyed);
+}
+
+export function reusedKey({ version }: VersionRecord): ApiProblem {
+  return new ApiProblem(
     "conflict",
-    `this Idempotency-Key or upload has created version ${keyed.version}, from a different file`,
+    `this Idempotency-Key or upload has created version ${version}, from a different file`,
   );
 }
 

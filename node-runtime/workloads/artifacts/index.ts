@@ -157,7 +157,9 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
         if (bucket !== undefined && !context.outOfStep()) await ownership.ensureIdentity();
       });
       startLoop("migrating artifacts", async (signal) => {
-        if (cluster.isLeader() && !context.outOfStep() && areAllNodesCurrent(context)) await collector.prepare(signal);
+        if (!cluster.isLeader() || context.outOfStep() || !areAllNodesCurrent(context)) return undefined;
+        await collector.prepare(signal);
+        return Infinity;
       });
       startLoop("recording pulls", () => links.recordDelayedPulls());
       startLoop("recording downloads", () => downloads.renew());

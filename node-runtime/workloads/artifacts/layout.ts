@@ -175,6 +175,8 @@ export const keys = {
   /** Pulls before this time may be unknown: earlier releases did not record them, and a restore loses the latest. */
   pullsSince: `${local}pulls-since` as Key<number>,
   collectedAt: `${local}collected` as Key<number>,
+  /** Equals `collectedAt` unless an earlier release has run since, as after a rollback. */
+  collectedWithPulls: `${local}collected-with-pulls` as Key<number>,
   usage: `${local}usage` as Key<Readonly<Record<string, number>>>,
 };
 

@@ -361,7 +361,7 @@ export class Uploads {
   }
 }
 
-async function digestOf(chunks: Body["chunks"], algorithm: Algorithm): Promise<string> {
+export async function digestOf(chunks: Body["chunks"], algorithm: Algorithm): Promise<string> {
   const hash = createHash(algorithm);
   for await (const bytes of chunks) hash.update(bytes);
   return `${algorithm}:${hash.digest("hex")}`;

@@ -317,7 +317,7 @@ export const artifacts = section(
       example: [{ registry: "docker.io" }],
     }),
     ollamaKeys: option(z.array(ollamaKey).max(1_000).optional(), {
-      description: "The Ollama servers that may pull private models.",
+      description: "The Ollama servers that may pull private models. It needs `external_url`.",
       apply: "hot",
     }),
     externalUrl: option(httpUrl().optional(), {

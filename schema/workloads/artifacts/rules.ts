@@ -181,6 +181,23 @@ export const rules: readonly Rule<SharedConfig>[] = [
     counterexample: { artifacts: { upstreams: [{ registry: "docker.io", username: "acme", password: "example" }] } },
   },
   {
+    id: "ollama-keys-need-external-url",
+    severity: "error",
+    description: "artifacts.ollama_keys requires external_url, which Ollama's signature is checked against.",
+    reads: ["artifacts.ollamaKeys", "artifacts.externalUrl"],
+    check: ({ artifacts: { ollamaKeys = [], externalUrl } }) =>
+      violationIf(ollamaKeys.length > 0 && externalUrl === undefined, {
+        path: "artifacts.externalUrl",
+        message: "ollama_keys needs it: otherwise another registry could reuse a signature that Ollama has sent to it",
+        want: "the URL that Ollama pulls from, for example https://registry.example.com",
+      }),
+    counterexample: {
+      artifacts: {
+        ollama_keys: [{ public_key: `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${"A".repeat(43)}`, repositories: ["*"] }],
+      },
+    },
+  },
+  {
     id: "external-url-has-no-path",
     severity: "error",
     description: "artifacts.external_url must have no path, because registry clients cannot use one.",

@@ -18,7 +18,7 @@ export function listOllamaRepositories(
 }
 
 /**
- * @param url the request's URL as the client has sent it
+ * @param url the request's URL under `artifacts.external_url`. A host from the request would admit signatures for other registries
  * @returns the public key; undefined if the request is not from Ollama
  * @throws ApiProblem if the key is unknown, or the signature is wrong or old
  */

@@ -13,6 +13,8 @@ export interface Claims {
   /** With neither this nor `ollamaKey`, the client is anonymous. */
   readonly credential?: string | undefined;
   readonly ollamaKey?: string | undefined;
+  /** The digest of the only blob that it can download. Such a token is sent in the URL. */
+  readonly blob?: string;
   /** As the client has requested them, for example `repository:team/app:pull,push`. */
   readonly scopes: readonly string[];
 }

@@ -6,7 +6,18 @@ import { getPrefixEnd } from "../../../store/keys.ts";
 import type { Compare, Store } from "../../../store/store.ts";
 import { areAllNodesCurrent, type ArtifactContext } from "../context.ts";
 import { orphanDependents, removeManifest } from "../catalog.ts";
-import { discardBlocks, type GarbageRecord, type Key, keys, put, read, remove, scan, unchanged } from "../layout.ts";
+import {
+  decode,
+  discardBlocks,
+  type GarbageRecord,
+  type Key,
+  keys,
+  put,
+  read,
+  remove,
+  scan,
+  unchanged,
+} from "../layout.ts";
 import type { Links } from "../links.ts";
 import { type Commit, ensureRandom } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
@@ -50,7 +61,7 @@ const inheritedWarning =
 export class Collector {
   readonly #deps: CollectorDeps;
   readonly #mutex = new Mutex();
-  #isPrepared = false;
+  #isMigrated = false;
 
   constructor(deps: CollectorDeps) {
     this.#deps = deps;
@@ -79,7 +90,9 @@ export class Collector {
       }
       await this.#release(keys.localGarbage(), rawStore, run);
       if (dryRun) return report;
-      if (report.failed_repositories.length === 0) await rawStore.txn({ then: [put(keys.collectedAt, now())] });
+      const at = now();
+      const then = [put(keys.collectedAt, at), put(keys.collectedWithPulls, at)];
+      if (report.failed_repositories.length === 0) await rawStore.txn({ then });
       if (report.inherited_blobs > 0) log.warn({ blobs: report.inherited_blobs }, inheritedWarning);
       if (options.sweeps === true) await sweeper.run(signal, true);
       return { ...report, freed_bytes: sweeper.freedBytes - freedBefore, failed_blobs: sweeper.failures.size };
@@ -87,17 +100,23 @@ export class Collector {
   }
 
   /**
-   * Brings the data of earlier releases up to date. It repeats that while some nodes still run one.
+   * Catches up with what an earlier release has done, or still does on other nodes: it makes versions of signatures, and
+   * records no pulls.
    * @throws ApiProblem, StoreError
    */
   async prepare(signal: AbortSignal): Promise<void> {
-    if (this.#isPrepared) return;
     const { store, now } = this.#deps;
-    const isFinal = areAllNodesCurrent(this.#deps);
-    const compare = isFinal ? [unchanged(keys.pullsSince, undefined)] : [];
-    await store.txn({ compare, then: [put(keys.pullsSince, now())] });
-    await migrateAttachments(this.#deps, signal);
-    this.#isPrepared = isFinal;
+    const isCurrent = areAllNodesCurrent(this.#deps);
+    const { entries } = await store.range({ prefix: keys.collectedAt });
+    const [collectedAt = 0, withPulls] = [keys.collectedAt, keys.collectedWithPulls].map((key) =>
+      entries.flatMap((entry) => (entry.key === key ? [decode<number>(entry).value] : [])).at(0),
+    );
+    if (!isCurrent || collectedAt !== withPulls || (await store.get(keys.pullsSince)) === null) {
+      await store.txn({ then: [put(keys.pullsSince, now()), put(keys.collectedWithPulls, collectedAt)] });
+      this.#isMigrated = false;
+    }
+    if (!this.#isMigrated) await migrateAttachments(this.#deps, signal);
+    this.#isMigrated = true;
   }
 
   async #expireUploads({ report, dryRun }: Run): Promise<void> {

@@ -111,7 +111,7 @@ function listTagUses(deps: PlanDeps, { links, manifests, versions, tags }: Repos
     return {
       tag,
       order: taggedAt ?? createdAt.get(version) ?? 0,
-      pushedAt: taggedAt ?? usedAt(digest),
+      pushedAt: taggedAt ?? Math.max(pullsSince, usedAt(digest)),
       pulledAt: Math.max(pullsSince, taggedAt ?? 0, ...[digest, ...children].map(usedAt)),
     };
   });

@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { isMap, parseDuration } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { getCachePrefix } from "@quorumkit/schema/internal/workloads/artifacts/upstreams.ts";
 import { LRUCache } from "lru-cache";
 import { ApiProblem } from "../../../http/problem.ts";
 import { StoreError } from "../../../store/errors.ts";
@@ -11,11 +10,11 @@ import type { ArtifactContext } from "../context.ts";
 import { parseManifest } from "../input/manifest.ts";
 import { algorithmOf, isDigest, matchesAny } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
-import { blobNotFound, hasCode, manifestNotFound } from "../problems.ts";
+import { artifactProblem, blobNotFound, hasCode, manifestNotFound } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
 import type { Uploads } from "../uploads.ts";
 import { BlobFill } from "./blob-fill.ts";
-import { findUpstream } from "./names.ts";
+import { findUpstream, getRemoteName } from "./names.ts";
 import { UpstreamClient, type UpstreamResponse } from "./upstream-client.ts";
 
 interface MirrorDeps extends ArtifactContext {
@@ -55,15 +54,25 @@ export class Mirror {
     this.#deps = deps;
   }
 
-  /** Undefined unless the repository may be fetched. One that was pushed before it got an upstream stays as it is. */
+  /**
+   * Undefined unless the repository may be fetched. One that was pushed before it got an upstream stays as it is.
+   * @throws ApiProblem, StoreError
+   */
   async find(view: ReadView, name: string): Promise<Source | undefined> {
-    const { settings, config } = this.#deps;
+    const { settings, config, outOfStep } = this.#deps;
     const options = findUpstream(settings().upstreams, name);
     if (options === undefined) return undefined;
-    const remote = name.slice(getCachePrefix(options).length);
-    if (!matchesAny(options.repositories ?? ["*"], remote)) return undefined;
     const repository = await read(view, keys.repository(name));
     if (repository !== undefined && repository.value.isCache !== true) return undefined;
+    const remote = getRemoteName(options, name);
+    if (!matchesAny(options.repositories ?? ["*"], remote)) {
+      throw artifactProblem(
+        "repository-not-found",
+        `artifacts.upstreams does not list ${remote} for ${options.registry}`,
+      );
+    }
+    // A standby region could not store anything.
+    if (config().multiRegion?.mode === "standby" && outOfStep()) return undefined;
     let client = this.#clients.get(options.registry);
     if (client?.options !== options) {
       client?.close();
@@ -144,6 +153,28 @@ export class Mirror {
     return fill;
   }
 
+  /**
+   * Reads a blob without storing it. The last part waits for the digest.
+   * @throws ApiProblem
+   */
+  async *relayBlob({ name, remote, client }: Source, digest: string, size: number): AsyncGenerator<Buffer, void> {
+    const response = await client.send("GET", remote, `blobs/${digest}`, this.#deps.stopping);
+    if (response === undefined) throw blobNotFound(name, digest);
+    if (getLength(response) !== size) {
+      await response.body.dump();
+      throw client.fail(`has sent wrong content for ${digest}`);
+    }
+    const hash = createHash(algorithmOf(digest));
+    let held: Buffer | undefined;
+    for await (const chunk of client.stream(response)) {
+      if (held !== undefined) yield held;
+      hash.update((held = chunk));
+    }
+    if (`${algorithmOf(digest)}:${hash.digest("hex")}` !== digest)
+      throw client.fail(`has sent wrong content for ${digest}`);
+    yield held ?? Buffer.alloc(0);
+  }
+
   close(): void {
     for (const client of this.#clients.values()) client.close();
   }
@@ -169,7 +200,7 @@ export class Mirror {
     const { catalog, metrics } = this.#deps;
     const signal = AbortSignal.timeout(cached === undefined ? timeouts.uncached : timeouts.cached);
     const send = (method: "GET" | "HEAD"): Promise<UpstreamResponse | undefined> =>
-      client.send(method, remote, `manifests/${reference}`, signal);
+      client.send(method, remote, `manifests/${reference}`, signal, method === "GET" && cached !== undefined);
     // Docker Hub does not count a HEAD against its pull limit.
     const head = cached === undefined ? undefined : await send("HEAD");
     await head?.body.dump();

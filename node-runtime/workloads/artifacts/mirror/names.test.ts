@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { upstream } from "@quorumkit/schema/internal/workloads/artifacts/upstreams.ts";
-import { resolveName } from "./names.ts";
+import { getRemoteName, resolveName } from "./names.ts";
 
 test("a name stands for a cached repository through its prefix, ns or unprefixed_repositories", () => {
   const upstreams = [
@@ -15,9 +15,8 @@ test("a name stands for a cached repository through its prefix, ns or unprefixed
     ["ghcr.io-5000/team/app", undefined, "ghcr.io-5000/team/app"],
     ["library/alpine", undefined, "docker.io/library/alpine"],
     ["library/alpine", "unknown.test", "library/alpine"],
-    ["docker.io/alpine", undefined, "docker.io/library/alpine"],
   ] as const) {
     assert.equal(resolveName(parsed, name, namespace), expected);
   }
-  assert.equal(resolveName(undefined, "docker.io/alpine", "docker.io"), "docker.io/alpine");
+  assert.equal(getRemoteName(upstream.parse({ registry: "docker.io" }), "docker.io/alpine"), "library/alpine");
 });

@@ -21,8 +21,11 @@ export function resolveName(
     (findUpstream(upstreams, name) !== undefined || namespace !== undefined
       ? undefined
       : upstreams?.find(({ unprefixedRepositories = [] }) => matchesAny(unprefixedRepositories, name)));
-  const prefixed = upstream === undefined ? name : getCachePrefix(upstream) + name;
-  // Docker Hub's official images are in `library`.
-  const isHub = upstreams?.some(({ registry }) => registry === "docker.io") === true;
-  return isHub ? prefixed.replace(/^docker\.io\/([^/]+)$/, "docker.io/library/$1") : prefixed;
+  return upstream === undefined ? name : getCachePrefix(upstream) + name;
+}
+
+/** Returns a cached repository's name in its upstream. Docker Hub's official images are in `library`. */
+export function getRemoteName(upstream: UpstreamOptions, name: string): string {
+  const remote = name.slice(getCachePrefix(upstream).length);
+  return upstream.registry === "docker.io" && !remote.includes("/") ? `library/${remote}` : remote;
 }

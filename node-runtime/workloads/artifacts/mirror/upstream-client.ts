@@ -49,6 +49,7 @@ export class UpstreamClient {
   /**
    * The caller must consume the body.
    * @param path after the repository, for example `manifests/latest`
+   * @param isStrict whether a 404 counts only with a registry's error document. A proxy without a backend sends 404 too
    * @returns undefined if the registry responds with 404
    * @throws ApiProblem `upstream-denied` or `upstream-unavailable`
    */
@@ -57,6 +58,7 @@ export class UpstreamClient {
     repository: string,
     path: string,
     signal: AbortSignal,
+    isStrict = false,
   ): Promise<UpstreamResponse | undefined> {
     const url = new URL(`${this.#url}/v2/${repository}/${path}`);
     try {
@@ -71,9 +73,9 @@ export class UpstreamClient {
         ({ response, from } = await this.#follow(method, url, authorization, signal));
       }
       if (response.statusCode === 200) return response;
-      await response.body.dump();
+      const isUnknown = /"(?:MANIFEST|NAME)_UNKNOWN"|"NOT_FOUND"/.test((await this.readDocument(response)).toString());
       // A CDN's 404 does not mean that the registry has deleted anything.
-      if (response.statusCode === 404 && from.origin === url.origin) return undefined;
+      if (response.statusCode === 404 && from.origin === url.origin && (isUnknown || !isStrict)) return undefined;
       throw this.#rejected(response.statusCode, repository);
     } catch (error) {
       throw error instanceof ApiProblem ? error : this.fail("cannot be reached", error);

@@ -62,11 +62,15 @@ export function createChallenge(deps: RouteDeps, request: FastifyRequest): strin
 }
 
 /** Ollama downloads a blob from the `Location` of a first response, and sends no header there. */
-export function createDownloadQuery({ tokens }: RouteDeps, request: FastifyRequest, name: string): string {
-  const ollamaKey = tokens.open(readToken(request) ?? "")?.ollamaKey;
-  return ollamaKey === undefined
-    ? ""
-    : `?token=${tokens.issue({ ollamaKey, scopes: [`repository:${name}:pull`] }, downloadSeconds)}`;
+export function createDownloadQuery(
+  { tokens }: RouteDeps,
+  request: FastifyRequest,
+  name: string,
+  digest: string,
+): string {
+  const { ollamaKey, blob } = tokens.open(readToken(request) ?? "") ?? {};
+  if (ollamaKey === undefined || blob !== undefined) return "";
+  return `?token=${tokens.issue({ ollamaKey, blob: digest, scopes: [`repository:${name}:pull`] }, downloadSeconds)}`;
 }
 
 function readToken({ headers }: FastifyRequest): string | undefined {
@@ -81,9 +85,12 @@ function openToken({ tokens }: RouteDeps, request: FastifyRequest, token: string
 
 function isOllamaPull(deps: RouteDeps, request: FastifyRequest): boolean {
   const [{ token }, { digest }] = [request.query as { token?: unknown }, request.params as { digest?: string }];
-  const text = readToken(request) ?? (digest !== undefined && typeof token === "string" ? token : "");
-  const [key, name] = [openToken(deps, request, text)?.ollamaKey, getRepository(deps, request)];
-  return key !== undefined && name !== undefined && matchesAny(listOllamaRepositories(deps, key), name);
+  const header = readToken(request);
+  const { ollamaKey, blob } = openToken(deps, request, header ?? String(token)) ?? {};
+  const applies = header === undefined ? blob !== undefined && blob === digest : blob === undefined;
+  const name = getRepository(deps, request);
+  if (!applies || ollamaKey === undefined || name === undefined) return false;
+  return matchesAny(listOllamaRepositories(deps, ollamaKey), name);
 }
 
 function listScopes({ routeOptions, params, query }: FastifyRequest): string[] {

@@ -4,10 +4,8 @@ import { idPattern } from "../blocks/block.ts";
 import { algorithmOf, isDigest, isName, matchesAny, parseDigest } from "../input/names.ts";
 import { parseContentRange } from "../input/range.ts";
 import { keys, read } from "../layout.ts";
-import type { Source } from "../mirror/mirror.ts";
 import { acceptsClass, classOfRepository } from "../placement.ts";
 import { artifactProblem, blobNotFound, hasCode } from "../problems.ts";
-import type { ReadView } from "../read-view.ts";
 import type { Body, Upload } from "../uploads.ts";
 import {
   authorize,
@@ -21,6 +19,7 @@ import {
   writeConfig,
 } from "./common.ts";
 import { sendBlob } from "./download.ts";
+import { sendFromUpstream } from "./mirror-download.ts";
 import { createDownloadQuery } from "./registry-auth.ts";
 import { hidden, type RegistryRequest, renewLink } from "./registry-support.ts";
 
@@ -38,7 +37,7 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const view = views.open(reply);
       const link = await read(view, keys.link(name, digest));
       // Ollama fails without a Location, even if the status is 200.
-      const location = `/v2/${name}/blobs/${digest}${createDownloadQuery(deps, request, name)}`;
+      const location = `/v2/${name}/blobs/${digest}${createDownloadQuery(deps, request, name, digest)}`;
       const headers = { "content-type": "application/octet-stream", "docker-content-digest": digest, location };
       const isMissing = link === undefined || (await deps.monitor.isLost(view, digest, link.value.class));
       const source = isMissing ? await deps.mirror.find(view, name) : undefined;
@@ -120,31 +119,6 @@ async function isCompleted(deps: RouteDeps, { params, query }: FastifyRequest<Re
   return (
     link !== undefined && !(await deps.monitor.isLost(deps.store, digest, link.value.class)) && deps.links.renew(link)
   );
-}
-
-/** Only a whole blob is sent while it arrives, because a range would be complete before the digest is verified. */
-async function sendFromUpstream(
-  deps: RouteDeps,
-  request: FastifyRequest,
-  reply: FastifyReply,
-  { source, ...download }: { source: Source; view: ReadView; etag: string; headers: Record<string, string> },
-): Promise<void> {
-  const { mirror, config, settings } = deps;
-  const [digest, dataClass] = [download.etag, classOfRepository(config(), source.name)];
-  const declared = request.method === "HEAD" ? await mirror.measureBlob(source, digest) : undefined;
-  if (declared !== undefined) {
-    await sendBlob(deps, request, reply, { ...download, blob: { digest, size: declared, class: dataClass } });
-    return;
-  }
-  const fill = await mirror.fillBlob(source, digest);
-  const { size = 0 } = fill;
-  if (size <= settings().blockSize || request.headers.range !== undefined) {
-    await sendBlob(deps, request, reply, { ...download, blob: await fill.stored });
-    return;
-  }
-  await fill.admitted;
-  const content = { getCached: () => undefined, read: () => fill.read(deps) };
-  await sendBlob({ ...deps, content }, request, reply, { ...download, blob: { digest, size, class: dataClass } });
 }
 
 /** A path without a host is correct behind any proxy. */

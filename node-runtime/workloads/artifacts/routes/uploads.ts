@@ -6,12 +6,12 @@ import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { rawBody } from "../../../http/request.ts";
 import { idPattern } from "../blocks/block.ts";
 import type { BlobRef } from "../content.ts";
-import { createFileVersion, type FileRequest, findByKey } from "../file-versions.ts";
+import { createFileVersion, type FileRequest, findByKey, reusedKey } from "../file-versions.ts";
 import { mediaTypePattern } from "../input/manifest.ts";
 import { algorithmOf } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
 import { artifactProblem } from "../problems.ts";
-import type { Body, Upload } from "../uploads.ts";
+import { type Body, digestOf, type Upload } from "../uploads.ts";
 import {
   authorize,
   discardBody,
@@ -74,8 +74,15 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     async (request, reply) => {
       const admitted = await admit(deps, request, request.headers["idempotency-key"]);
       if (request.headers["upload-offset"] !== undefined) throw partial("Upload-Offset");
-      const blob = await uploads.upload(admitted.name, readFile(deps, request), request.query.digest);
-      return createVersion(deps, request, reply, admitted, blob);
+      const [{ name }, body, earlier] = [admitted, readFile(deps, request), await findByKey(deps, admitted)];
+      if (earlier === undefined) {
+        return createVersion(deps, request, reply, admitted, await uploads.upload(name, body, request.query.digest));
+      }
+      // A second copy might not fit into the quota.
+      const digest = await digestOf(body.chunks, algorithmOf(request.query.digest));
+      const link = await read(deps.store, keys.link(name, digest));
+      if (link === undefined) throw reusedKey(earlier);
+      return createVersion(deps, request, reply, admitted, { ...link.value, digest });
     },
   );
 
