@@ -14,7 +14,9 @@ import {
   checkerTool,
   composeTool,
   conformanceTool,
+  cosignTool,
   dockerCliTool,
+  helmTool,
   jaegerTool,
   llamaServerTool,
   orasTool,
@@ -23,7 +25,7 @@ import {
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
 
-/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "prometheus" | "schemathesis" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
+/** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "jaeger" | "actionlint" | "oras" | "helm" | "cosign" | "llama-server" | "conformance" | "opentofu" | "cfn-lint" | "prometheus" | "schemathesis" | "language-hosts" | (string & {})} Need a tool, or the name of an engine */
 
 /**
  * Finds, downloads or builds the tools.
@@ -41,6 +43,8 @@ export async function ensureNeeds(needs) {
     ...(needs.includes("versitygw") ? { QUORUMKIT_VERSITYGW: await ensureVersitygw() } : {}),
     ...(needs.includes("jaeger") ? { QUORUMKIT_JAEGER: await ensureJaeger() } : {}),
     ...(needs.includes("oras") ? { QUORUMKIT_ORAS: await ensureOras() } : {}),
+    ...(needs.includes("helm") ? { QUORUMKIT_HELM: await ensureHelm() } : {}),
+    ...(needs.includes("cosign") ? { QUORUMKIT_COSIGN: await ensureCosign() } : {}),
     ...(needs.includes("llama-server") ? { QUORUMKIT_LLAMA_SERVER: await provideLlamaServer() } : {}),
     ...(needs.includes("conformance") ? { QUORUMKIT_OCI_CONFORMANCE: await ensureConformance() } : {}),
   };
@@ -92,6 +96,16 @@ export async function ensureConformance() {
 /** Returns QUORUMKIT_ORAS, or installs or builds oras. */
 export async function ensureOras() {
   return process.env.QUORUMKIT_ORAS || ensureExecutable(orasTool);
+}
+
+/** Returns QUORUMKIT_HELM, or installs helm. */
+export async function ensureHelm() {
+  return process.env.QUORUMKIT_HELM || ensureExecutable(helmTool);
+}
+
+/** Returns QUORUMKIT_COSIGN, or installs cosign. */
+export async function ensureCosign() {
+  return process.env.QUORUMKIT_COSIGN || ensureExecutable(cosignTool);
 }
 
 /** Returns QUORUMKIT_LLAMA_SERVER, or installs llama.cpp's server. */

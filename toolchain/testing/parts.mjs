@@ -135,9 +135,9 @@ export const parts = {
     prepare: "test/qdrant/python.ts",
   },
   artifacts: {
-    folders: ["node-runtime/workloads/artifacts"],
-    needs: ["etcd", "versitygw", "ollama", "oras", "conformance"],
-    debian: ["nginx", "curl", "skopeo", "docker.io", "containerd", "docker-registry"],
+    folders: ["node-runtime/workloads/artifacts", "docs/maif-clients.md"],
+    needs: ["etcd", "versitygw", "ollama", "oras", "helm", "cosign", "conformance"],
+    debian: ["nginx", "curl", "jq", "podman", "skopeo", "docker.io", "containerd", "docker-registry"],
   },
   // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: {

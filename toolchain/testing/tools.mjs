@@ -351,6 +351,24 @@ export const orasTool = {
   condaPackages: ["oras=1.2.3"],
 };
 
+/** A client for charts in OCI registries. @type {Tool} */
+export const helmTool = {
+  name: "helm",
+  version: "4.2.0",
+  builds: [],
+  install: "https://github.com/helm/helm/releases/tag/v4.2.0, and put its path in QUORUMKIT_HELM",
+  condaPackages: ["kubernetes-helm=4.2.0"],
+};
+
+/** Signs OCI artifacts. @type {Tool} */
+export const cosignTool = {
+  name: "cosign",
+  version: "3.0.4",
+  builds: [],
+  install: "https://github.com/sigstore/cosign/releases/tag/v3.0.4, and put its path in QUORUMKIT_COSIGN",
+  condaPackages: ["cosign=3.0.4"],
+};
+
 /** llama.cpp's server, an OpenAI-compatible backend for the inference gateway. @type {Tool} */
 export const llamaServerTool = {
   name: "llama-server",
