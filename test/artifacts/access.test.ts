@@ -173,6 +173,8 @@ test("a quota counts distinct blobs and open uploads, also of concurrent pushes,
   await client.reject(403, "DENIED", "POST", mount(digestOf(large), "elsewhere"));
   const { json } = await client.reject(403, "storage-quota-exceeded", "PUT", `${base}/team/a`, large);
   assert.match(String(json["detail"]), /team\/\*: 2.* of 4/);
+  const rejected = `${await client.startUpload("team/a")}?digest=${digestOf(large)}`;
+  for (let attempt = 0; attempt < 2; attempt += 1) await client.reject(403, "DENIED", "PUT", rejected, large);
   const undeclared = client.begin("PATCH", await client.startUpload("team/a"), large, {});
   assert.equal(await undeclared.status, 403);
   undeclared.open.destroy();

@@ -81,12 +81,23 @@ test("signatures are not versions, and go with their subject", async (t) => {
   await collect();
   assert.deepEqual(await listTags("model"), [second, elsewhere.tag].sort());
 
+  // cosign 3 creates this tag in a registry without the referrers API, and a copy brings it along.
+  const subject = await client.pushImage("copied", "v1");
+  const fallbackTag = subject.digest.replace(":", "-");
+  const bundle = await client.pushImage("copied", undefined, undefined, { subject });
+  await client.pushManifest("copied", fallbackTag, { manifests: [bundle] }, indexType);
+  const hashTag = `sha256-${"c".repeat(64)}`;
+  await client.pushManifest("copied", hashTag, { manifests: [await client.pushImage("copied", undefined)] }, indexType);
+  assert.deepEqual(await listVersions("copied"), [2, 1]);
+  await client.expect(204, "DELETE", `${base}/copied/-/versions/1`);
+
   const [a = "", b = ""] = ["a", "b"].map((digit) => `sha256-${digit.repeat(64)}.sbom`);
   for (const tag of [a, b]) await client.pushImage("sboms", tag, Buffer.from("the same for both"));
   await client.pushImage("sboms", a);
   skipHours(day);
   await collect();
   assert.deepEqual(await listTags("sboms"), [a, b]);
+  assert.deepEqual(await listTags("copied"), [hashTag]);
 });
 
 for (const keep_versions of [undefined, 3]) {

@@ -21,7 +21,7 @@ import {
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
-import { isAttachment, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
+import { attaches, isAttachment, isCosignTag, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
 import type { Commit } from "./transactions.ts";
 import type { Uploads } from "./uploads.ts";
 
@@ -81,7 +81,7 @@ export async function orphanDependents(
   { references }: ManifestRecord,
 ): Promise<void> {
   const referrers = await readAll(store, keys.referrer(name, digest));
-  const attachments = [...(await readAll(store, keys.tag(name, `${digest.replace(":", "-")}.`))).values()];
+  const attachments = [...(await readAll(store, keys.tag(name, digest.replace(":", "-")))).values()];
   const attached = attachments.filter(isAttachment).map((tag) => tag.digest);
   for (const dependent of [...references, ...referrers.keys(), ...attached]) {
     const operations = await orphan(store, name, dependent);
@@ -265,7 +265,11 @@ export class Catalog {
   async isImmutable(name: string, tag: string): Promise<boolean> {
     const { store, settings } = this.#deps;
     if (settings().immutableTags?.some((rule) => selectsTag(rule, name, tag)) !== true) return false;
-    return (await read(store, keys.repository(name)))?.value.isCache !== true;
+    const [repository, current] = await Promise.all([
+      read(store, keys.repository(name)),
+      read(store, keys.tag(name, tag)),
+    ]);
+    return repository?.value.isCache !== true && (current === undefined || !isAttachment(current.value));
   }
 
   async #requireMutable(name: string, tag: string): Promise<void> {
@@ -297,7 +301,12 @@ export class Catalog {
     const { digest, createdAt } = origin;
     const repository = (await read(store, keys.repository(name)))?.value ?? { lastVersion: 0, isCache };
     if (isCache && !repository.isCache) throw new ApiProblem("conflict", `${name} was pushed to, so it is not a cache`);
-    const isNewVersion = record.version === undefined && tags.some((tag) => subjectOfTag(tag) === undefined);
+    const mayListReferrers = tags.some((tag) => subjectOfTag(tag) !== undefined && !isCosignTag(tag));
+    const children: (ManifestRecord | undefined)[] = [];
+    for (const child of mayListReferrers ? record.references : []) {
+      children.push((await read(store, keys.manifest(name, child)))?.value);
+    }
+    const isNewVersion = record.version === undefined && tags.some((tag) => !attaches(tag, children));
     const lastVersion = repository.lastVersion + Number(isNewVersion);
     const version = isNewVersion ? lastVersion : record.version;
     const operations = [

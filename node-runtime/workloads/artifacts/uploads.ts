@@ -175,7 +175,7 @@ export class Uploads {
       await this.#countIfFull(this.#append(upload, body, options));
     } catch (error) {
       // The blocks of a request that was rolled back would stay outside the quota.
-      const isOnlyBody = !options.keepsPartial && upload.size === 0;
+      const isOnlyBody = !options.keepsPartial && upload.size === 0 && body.length === undefined;
       if (hasCode(error, "body-too-large") || (isOnlyBody && hasCode(error, "storage-quota-exceeded"))) {
         await this.discard(upload);
       }

@@ -1,7 +1,7 @@
 /** Earlier releases made a version of each signature in cosign's tag format. This turns those into attachments. */
 import type { ArtifactContext } from "../context.ts";
 import { keys, type ManifestRecord, put, readAll, remove, scan } from "../layout.ts";
-import { isAttachment, noVersion, subjectOfTag } from "../tags.ts";
+import { attaches, isAttachment, noVersion, subjectOfTag } from "../tags.ts";
 import type { Commit } from "../transactions.ts";
 
 const signatureType = "application/vnd.dev.cosign.simplesigning.v1+json";
@@ -25,7 +25,10 @@ async function migrateRepository({ store }: ArtifactContext, name: string, commi
   const manifests = await readAll(store, keys.manifest(name));
   const removeVersion = (digest: string, { version, ...record }: ManifestRecord): Promise<number> =>
     commit([put(keys.manifest(name, digest), record), remove(keys.version(name, version ?? noVersion))]);
-  const attachments = [...tagsOf].filter(([, tags]) => tags.every(([tag]) => subjectOfTag(tag) !== undefined));
+  const attachments = [...tagsOf].filter(([digest, tags]) => {
+    const children = manifests.get(digest)?.references.map((child) => manifests.get(child)) ?? [];
+    return tags.every(([tag]) => attaches(tag, children));
+  });
   // To add a signature, cosign pushes a manifest with one more layer. The first reference is the config.
   const signatureLayers = new Set(
     attachments.flatMap(([digest, tags]) =>

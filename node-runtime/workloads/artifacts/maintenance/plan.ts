@@ -6,7 +6,7 @@ import { type Key, keys, type LinkRecord, type ManifestRecord, read, readAll, sc
 import type { Stored, TagRecord, VersionRecord } from "../layout.ts";
 import type { Links } from "../links.ts";
 import { findUpstream } from "../mirror/names.ts";
-import { isAttachment, selectsTag, subjectOfTag } from "../tags.ts";
+import { isAttachment, noVersion, selectsTag, subjectOfTag } from "../tags.ts";
 import { findUnreachable } from "./reachability.ts";
 import { findExpiredTags, type TagUse } from "./tag-retention.ts";
 
@@ -46,7 +46,9 @@ export async function planCollection(deps: PlanDeps, name: string, rules: readon
   const repository = { name, links, manifests, versions: [...versions.values()], tags };
   const uses = listTagUses(deps, repository, pullsSince?.value ?? now());
   const immutable = settings().immutableTags ?? [];
-  const mutable = uses.filter(({ tag }) => !immutable.some((rule) => selectsTag(rule, name, tag)));
+  const mutable = uses.filter(
+    ({ tag, isAttached }) => !isAttached && !immutable.some((rule) => selectsTag(rule, name, tag)),
+  );
   const cache = record?.value.isCache ? findUpstream(settings().upstreams, name) : undefined;
   const expired = findExpiredTags(
     cache === undefined
@@ -98,7 +100,11 @@ async function readStored<Value>({ store }: PlanDeps, prefix: Key<Value>): Promi
 }
 
 /** @param pullsSince the time before which pulls are unknown */
-function listTagUses(deps: PlanDeps, { links, manifests, versions, tags }: Repository, pullsSince: number): TagUse[] {
+function listTagUses(
+  deps: PlanDeps,
+  { links, manifests, versions, tags }: Repository,
+  pullsSince: number,
+): (TagUse & { isAttached: boolean })[] {
   const createdAt = new Map(versions.map((version) => [version.version, version.createdAt]));
   const usedAt = (digest: string): number => {
     const link = links.get(digest);
@@ -110,6 +116,7 @@ function listTagUses(deps: PlanDeps, { links, manifests, versions, tags }: Repos
     const children = manifests.get(digest)?.references.filter((child) => manifests.has(child)) ?? [];
     return {
       tag,
+      isAttached: version === noVersion,
       order: taggedAt ?? createdAt.get(version) ?? 0,
       pushedAt: taggedAt ?? Math.max(pullsSince, usedAt(digest)),
       pulledAt: Math.max(pullsSince, taggedAt ?? 0, ...[digest, ...children].map(usedAt)),

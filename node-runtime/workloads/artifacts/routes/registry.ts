@@ -46,8 +46,8 @@ function sendRegistryError(deps: RouteDeps, problem: ApiProblem, reply: FastifyR
   const fallback = codesByStatus[problem.statusCode] ?? (problem.statusCode > 500 ? "UNAVAILABLE" : "UNSUPPORTED");
   const [code, status = problem.statusCode] = registryCodes[problem.code as ProblemCode] ?? [fallback];
   const isChallenge = status === 401;
-  const message =
-    isChallenge && !/known|expired/.test(problem.message) ? "log in with an API key as the password" : problem.message;
+  const advice = "log in with an API key as the password, or get a token for the scope in WWW-Authenticate";
+  const message = isChallenge && !/known|expired/.test(problem.message) ? advice : problem.message;
   void reply
     .code(status)
     .headers({ ...problem.headers, ...(isChallenge && { "www-authenticate": createChallenge(deps, reply.request) }) });

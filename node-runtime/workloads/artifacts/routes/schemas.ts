@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { digestPattern, maxNameLength, namePattern, tagPattern } from "../input/names.ts";
 import type { ManifestRecord, VersionRecord } from "../layout.ts";
-import { subjectOfTag } from "../tags.ts";
+import { isCosignTag } from "../tags.ts";
 
 export const base = "/api/v1/artifacts";
 export const tags = ["artifacts"];
@@ -18,7 +18,7 @@ export const tagField = z
   .string()
   .regex(tagPattern, "must be up to 128 letters, digits and _ . -, not starting with . or -");
 export const versionTagField = tagField.refine(
-  (tag) => subjectOfTag(tag) === undefined,
+  (tag) => !isCosignTag(tag),
   "must not have the format of cosign's tags, because a signature is not a version",
 );
 export const digestField = z
