@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { test } from "node:test";
 import type { BackupStorage } from "../../backup/repository/location.ts";
 import { MockS3, sendError } from "../../backup/repository/testing/mock-s3.ts";
@@ -67,4 +68,28 @@ test("deleting a missing object succeeds, but deleting from a missing bucket fai
   await location.remove("full/x.json");
   code = "NoSuchBucket";
   await assert.rejects(location.remove("full/x.json"), { code: "backup-config" });
+});
+
+test("large uploads reuse one connection", async (t) => {
+  const s3 = await MockS3.start(t);
+  const sockets = new Set<unknown>();
+  s3.intercept = (_request, response) => sockets.add(response.socket);
+  const location = await s3.objectStore();
+  for (const name of ["a", "b", "c"])
+    await location.put(`full/${name}`, Readable.from([Buffer.alloc(2 * 1024 * 1024)]));
+  assert.equal(s3.objects.size, 3);
+  assert.equal(sockets.size, 1);
+});
+
+test("a request does not wait for the connections of slow ones", { timeout: 10_000 }, async (t) => {
+  const s3 = await MockS3.start(t);
+  const count = 60;
+  const { promise: allArrived, resolve } = Promise.withResolvers<undefined>();
+  s3.intercept = () => {
+    if (s3.requests.length === count) resolve(undefined);
+    return allArrived;
+  };
+  const location = await s3.objectStore();
+  await Promise.all(Array.from({ length: count }, (_, index) => location.remove(`full/${index}`)));
+  assert.equal(s3.requests.length, count);
 });

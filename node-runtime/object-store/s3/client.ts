@@ -34,6 +34,12 @@ const connectMilliseconds = 5_000;
 const idleMilliseconds = 30_000;
 const responseMilliseconds = 120_000;
 
+/**
+ * The callers limit their transfers. With the SDK's limit of 50 connections, slow transfers would block all other requests,
+ * and the wait for a connection would count toward the connection timeout.
+ */
+const agentOptions = { lookup: sharedLookup, maxSockets: Infinity };
+
 export class BucketClient {
   readonly owner: StoreOwner;
   /** For example `s3://bucket/orders`. */
@@ -126,9 +132,11 @@ function createS3Client(storage: BucketStorage): S3Client {
     ...(storage.verifiesReads === false ? { responseChecksumValidation: "WHEN_REQUIRED" as const } : {}),
     ...(credentials === undefined ? {} : { credentials }),
     maxAttempts: attempts,
+    // The SDK would send each body of 2 MiB or more with `Expect: 100-continue`, on a connection that it does not reuse.
+    expectContinueHeader: false,
     requestHandler: {
-      httpAgent: { lookup: sharedLookup },
-      httpsAgent: { lookup: sharedLookup },
+      httpAgent: agentOptions,
+      httpsAgent: agentOptions,
       connectionTimeout: connectMilliseconds,
       socketTimeout: idleMilliseconds,
       requestTimeout: responseMilliseconds,
