@@ -36,6 +36,8 @@ export class Blocks {
   /** Concurrent readers share one fetch, until the cache has the block. */
   readonly #fetches = new Map<string, Fetch>();
   readonly #readOnce = new LRUCache<string, true>({ max: 20_000 });
+  /** Running and recent writes. They expire because a block that no upload has recorded is not repaired or moved. */
+  readonly #writes = new LRUCache<string, Promise<void>>({ max: 10_000, ttl: 60_000, updateAgeOnGet: true });
   #fills = 0;
 
   constructor(deps: BlocksDeps) {
@@ -54,14 +56,25 @@ export class Blocks {
     return { bytes, release };
   }
 
-  /** @throws ApiProblem */
-  async write(block: BlockRef, bytes: Buffer): Promise<void> {
-    try {
-      await this.storage.write(block, bytes);
-    } catch (error) {
+  /**
+   * @param skipsEqual whether the block shares the write of an equal block of the same upload. They have the same path, and
+   * R2 and Google Cloud Storage allow only one write per second to an object. A repair must not skip its write
+   * @throws ApiProblem
+   */
+  write(block: BlockRef, bytes: Buffer, { skipsEqual = false } = {}): Promise<void> {
+    const path = pathOf(block);
+    const earlier = skipsEqual ? this.#writes.get(path) : undefined;
+    if (earlier !== undefined) {
+      recycle(bytes);
+      return earlier;
+    }
+    const writing = this.storage.write(block, bytes).catch((error: unknown) => {
+      this.#writes.delete(path);
       this.#deps.metrics.storageErrors.write.inc();
       throw error;
-    }
+    });
+    if (skipsEqual) this.#writes.set(path, writing);
+    return writing;
   }
 
   #startFetch(block: BlockRef): Fetch {

@@ -77,7 +77,7 @@ export class BlockWriter {
 
   async #store(bytes: Buffer): Promise<Required<BlockRef>> {
     const block = { id: this.#id, hash: await hashBlock(bytes), size: bytes.length, mac: computeMac(bytes) };
-    await this.#blocks.write(block, bytes);
+    await this.#blocks.write(block, bytes, { skipsEqual: true });
     return block;
   }
 
