@@ -1,8 +1,8 @@
 /** The S3 client of one bucket and prefix: its credentials, region, timeouts and error translation. */
 import { createHash } from "node:crypto";
 import { DeleteObjectCommand, paginateListObjectsV2, S3Client, type _Object } from "@aws-sdk/client-s3";
-import { sharedLookup } from "../../common/shared-lookup.ts";
 import { traceCall } from "../../common/spans.ts";
+import { createAgents } from "./agents.ts";
 import { bucketError, findBucketRegion, isMissing } from "./errors.ts";
 import type { StoreOwner } from "../object-store.ts";
 
@@ -33,12 +33,6 @@ const attempts = 4;
 const connectMilliseconds = 5_000;
 const idleMilliseconds = 30_000;
 const responseMilliseconds = 120_000;
-
-/**
- * The callers limit their transfers. With the SDK's limit of 50 connections, slow transfers would block all other requests,
- * and the wait for a connection would count toward the connection timeout.
- */
-const agentOptions = { lookup: sharedLookup, maxSockets: Infinity };
 
 export class BucketClient {
   readonly owner: StoreOwner;
@@ -135,8 +129,7 @@ function createS3Client(storage: BucketStorage): S3Client {
     // The SDK would send each body of 2 MiB or more with `Expect: 100-continue`, on a connection that it does not reuse.
     expectContinueHeader: false,
     requestHandler: {
-      httpAgent: agentOptions,
-      httpsAgent: agentOptions,
+      ...createAgents(),
       connectionTimeout: connectMilliseconds,
       socketTimeout: idleMilliseconds,
       requestTimeout: responseMilliseconds,
