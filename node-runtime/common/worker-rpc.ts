@@ -83,6 +83,8 @@ interface ClientOptions<Event> {
   callsPerMessage?: () => number;
   /** The classes that errors keep, by the error's `name`. Other errors keep only their properties. */
   errorClasses?: Readonly<Record<string, { prototype: Error }>>;
+  /** Returns the buffers among a call's arguments that are moved instead of copied. */
+  listMoved?: (args: readonly unknown[]) => ArrayBuffer[];
   /** Receives the messages that the worker posts itself, which must not be arrays. */
   onEvent?: (event: Event) => void;
 }
@@ -94,9 +96,13 @@ export class WorkerClient<Api extends Methods<Api>, Event = never> {
   readonly #exit = new AbortController();
   #nextId = 0;
 
-  constructor(worker: Worker, { callsPerMessage = () => 1, errorClasses, onEvent }: ClientOptions<Event> = {}) {
+  constructor(worker: Worker, options: ClientOptions<Event> = {}) {
+    const { callsPerMessage = () => 1, errorClasses, listMoved, onEvent } = options;
+    const send = createBatcher(worker, callsPerMessage);
     this.#worker = worker;
-    this.#send = createBatcher(worker, callsPerMessage);
+    this.#send = (call) => {
+      send(call, listMoved?.(call[2]));
+    };
     this.#worker.on("message", (message: Reply[] | Event) => {
       if (!Array.isArray(message)) {
         onEvent?.(message);

@@ -1,9 +1,10 @@
 /** Reads blocks through the cache, and writes them to the storage. */
 import { LRUCache } from "lru-cache";
 import type { ArtifactMetrics } from "../metrics.ts";
-import { type BlockRef, type BlockStorage, isIntact, pathOf } from "./block.ts";
+import { type BlockRef, type BlockStorage, pathOf } from "./block.ts";
 import type { BlockCache } from "./cache.ts";
 import { recycle } from "./pool.ts";
+import { verifyBlock } from "./verify.ts";
 
 interface BlocksDeps {
   readonly storage: BlockStorage;
@@ -127,8 +128,9 @@ export class Blocks {
   }
 
   async #readOverP2p(block: BlockRef): Promise<Buffer | undefined> {
-    const bytes = await this.#deps.readOverP2p?.(block);
-    if (bytes === undefined || !(await isIntact(block, bytes))) return undefined;
+    const received = await this.#deps.readOverP2p?.(block);
+    const bytes = received && (await verifyBlock(block, received));
+    if (bytes === undefined) return undefined;
     this.#deps.metrics.blockReads.peer.inc();
     return bytes;
   }

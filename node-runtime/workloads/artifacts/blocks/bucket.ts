@@ -7,9 +7,10 @@ import { isMissing } from "../../../object-store/s3/errors.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../problems.ts";
 import type { ArtifactSettings } from "../settings.ts";
-import { type BlockRef, type BlockStorage, folderOf, isIntact, pathOf } from "./block.ts";
+import { type BlockRef, type BlockStorage, folderOf, pathOf } from "./block.ts";
 import { collect } from "./peers.ts";
 import { recycle } from "./pool.ts";
+import { verifyBlock } from "./verify.ts";
 
 const owner: StoreOwner = {
   name: "artifact",
@@ -48,10 +49,11 @@ export class Bucket implements BlockStorage {
           .catch((error: unknown) => {
             throw isMissing(error) ? contentLost(`${location} is missing`) : error;
           });
-        const bytes = await collect(Body as AsyncIterable<Buffer>, block.size).catch((error: unknown) => {
+        const received = await collect(Body as AsyncIterable<Buffer>, block.size).catch((error: unknown) => {
           if (attempt === readAttempts) throw error;
         });
-        if (bytes !== undefined && (await isIntact(block, bytes))) {
+        const bytes = received && (await verifyBlock(block, received));
+        if (bytes !== undefined) {
           this.#metrics?.blockReads.bucket.inc();
           return bytes;
         }

@@ -1,8 +1,9 @@
 /** A size-limited block cache on disk. A file is read whole and closed, so eviction never affects a download. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { type BlockRef, isIntact, pathOf } from "./block.ts";
+import { type BlockRef, pathOf } from "./block.ts";
 import type { BlockDirectory } from "./directory.ts";
+import { verifyBlock } from "./verify.ts";
 
 const pageBytes = 4_096;
 
@@ -58,10 +59,11 @@ export class BlockCache {
   async get(block: BlockRef): Promise<Buffer | "missing" | "corrupted"> {
     const path = pathOf(block);
     if (this.#isLoaded && !this.#files.has(path)) return "missing";
-    const bytes = await this.#directory.read(block).catch(() => undefined);
-    if (bytes === undefined || !(await isIntact(block, bytes))) {
+    const found = await this.#directory.read(block).catch(() => undefined);
+    const bytes = found && (await verifyBlock(block, found));
+    if (bytes === undefined) {
       await this.#evict(path);
-      return bytes === undefined ? "missing" : "corrupted";
+      return found === undefined ? "missing" : "corrupted";
     }
     const usage = this.#files.get(path);
     if (usage !== undefined && this.#files.delete(path)) this.#files.set(path, usage);

@@ -21,9 +21,18 @@ export function allocate(size: number): Buffer {
   const index = idle.findLastIndex(({ byteLength }) => byteLength === capacity);
   const [reused] = index === -1 ? [] : idle.splice(index, 1);
   idleBytes -= reused?.byteLength ?? 0;
-  const memory = reused ?? Buffer.allocUnsafeSlow(capacity).buffer;
+  return adopt(reused ?? Buffer.allocUnsafeSlow(capacity).buffer, size);
+}
+
+/** Makes memory recyclable. Memory of the pool needs this after a move to another thread and back. */
+export function adopt(memory: ArrayBuffer, size: number): Buffer {
   lent.add(memory);
   return Buffer.from(memory, 0, size);
+}
+
+/** Whether the bytes are at the start of memory that only their owner uses. */
+export function isPooled({ buffer, byteOffset }: Buffer): boolean {
+  return byteOffset === 0 && lent.has(buffer);
 }
 
 /** Nothing may use the buffer, or any part of it, afterwards. */

@@ -6,11 +6,12 @@ import type { ClusterNode, WorkloadContext } from "../../workload.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { isAllowedHere, placementDenied } from "../placement.ts";
 import { contentLost, diskFull, hasCode, storageUnavailable } from "../problems.ts";
-import { type BlockRef, type BlockStorage, classOf, isIntact, pathOf } from "./block.ts";
+import { type BlockRef, type BlockStorage, classOf, pathOf } from "./block.ts";
 import type { BlockDirectory } from "./directory.ts";
 import type { Peers } from "./peers.ts";
 import { recycle } from "./pool.ts";
 import type { Topology } from "./topology.ts";
+import { verifyBlock } from "./verify.ts";
 
 interface ReplicaDeps extends Pick<WorkloadContext, "config"> {
   /** Undefined on a gateway. */
@@ -58,12 +59,15 @@ export class Replicas implements BlockStorage {
   async readLocal(block: BlockRef): Promise<Buffer | undefined> {
     const { directory, metrics, log } = this.#deps;
     let cause: unknown;
+    let found: Buffer | undefined;
     try {
-      const bytes = await directory?.read(block);
-      if (bytes === undefined || (await isIntact(block, bytes))) return bytes;
+      found = await directory?.read(block);
+      if (found === undefined) return undefined;
     } catch (error) {
       cause = error;
     }
+    const bytes = found && (await verifyBlock(block, found));
+    if (bytes !== undefined) return bytes;
     if (this.#corrupted.has(pathOf(block))) return undefined;
     this.#corrupted.set(pathOf(block), true);
     metrics.corrupted.inc();
@@ -183,9 +187,10 @@ export class Replicas implements BlockStorage {
     for (const node of candidates) {
       if (topology.isSelf(node)) continue;
       try {
-        const bytes = await peers.read(node, block);
-        if (bytes === undefined) continue;
-        if (!(await isIntact(block, bytes))) throw new Error("the block was corrupted in transit");
+        const received = await peers.read(node, block);
+        if (received === undefined) continue;
+        const bytes = await verifyBlock(block, received);
+        if (bytes === undefined) throw new Error("the block was corrupted in transit");
         metrics.blockReads.peer.inc();
         return bytes;
       } catch (error) {
