@@ -43,6 +43,8 @@ export interface S3ServerOptions {
   host?: string;
   /** Lets buckets enable versioning and object lock. */
   versioning?: boolean;
+  /** Keeps connections open, as S3 does. By default, versitygw closes each after one request. */
+  keepAlive?: boolean;
 }
 
 const startMilliseconds = 30_000;
@@ -57,6 +59,7 @@ export async function startS3Server({
   directory,
   host = "127.0.0.1",
   versioning = false,
+  keepAlive = false,
 }: S3ServerOptions = {}): Promise<S3Server> {
   const program = await ensureVersitygw();
   const own = await mkdtemp(join(tmpdir(), "quorumkit-buckets-"));
@@ -76,6 +79,7 @@ export async function startS3Server({
   const versions = versioning ? ["--versioning-dir", await folder(own, "versions")] : [];
   const backend = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
   const options = ["--port", address, "--iam-dir", iamDirectory, "--iam-cache-disable", "--health", "/health"];
+  if (keepAlive) options.push("--keep-alive");
   let text = "";
   const launch = (): { child: ChildProcess; exited: Promise<unknown> } => {
     const child = spawn(program, [...options, ...backend], { env, stdio: ["ignore", "pipe", "pipe"] });

@@ -1,10 +1,10 @@
-/** One MAIF node, compared with Debian's docker-registry and with calling S3 (versitygw) directly. */
+/** One MAIF node, compared with Debian's docker-registry on the filesystem and on S3 (versitygw). */
 import { ensureDebianPackages } from "../../support/toolchain.ts";
 import { describeRounds, medianRatio, type Rounds } from "../rounds.ts";
 import { measureMemory, type MemoryReport } from "./memory.ts";
 import { measurePulls } from "./pulls.ts";
 import { startBucket, startDockerRegistry, startNode } from "./servers.ts";
-import { compareTransfers, type Comparison, toBucketTarget, toRegistryTarget } from "./transfers.ts";
+import { compareTransfers, type Comparison, describeTransfers } from "./transfers.ts";
 
 interface ArtifactsReport {
   pulls: Rounds;
@@ -23,15 +23,15 @@ async function withServers<Result>(work: (resources: AsyncDisposableStack) => Pr
 export async function measureArtifacts(seconds: number, gibibytes: number, program: string): Promise<ArtifactsReport> {
   await ensureDebianPackages(["curl"]);
   const { pulls, filesystem } = await withServers(async (resources) => {
-    const [node, registry] = [await startNode(resources, program), await startDockerRegistry(resources)];
-    return {
-      pulls: await measurePulls({ node, registry }, seconds),
-      filesystem: await compareTransfers(toRegistryTarget(node), toRegistryTarget(registry)),
-    };
+    const servers = { node: await startNode(resources, program), registry: await startDockerRegistry(resources) };
+    return { pulls: await measurePulls(servers, seconds), filesystem: await compareTransfers(servers) };
   });
   const s3 = await withServers(async (resources) => {
     const server = await startBucket(resources);
-    return compareTransfers(toRegistryTarget(await startNode(resources, program, server)), toBucketTarget(server));
+    return compareTransfers({
+      node: await startNode(resources, program, server),
+      registry: await startDockerRegistry(resources, server),
+    });
   });
   const stream = (onS3: boolean): Promise<MemoryReport> =>
     withServers(async (resources) =>
@@ -41,11 +41,6 @@ export async function measureArtifacts(seconds: number, gibibytes: number, progr
 }
 
 export function describeArtifacts({ pulls, filesystem, s3, gibibytes, memory }: ArtifactsReport): string {
-  const describe = (comparison: Comparison, peer: string, target: string): string[] =>
-    Object.entries(comparison).map(
-      ([direction, { ratio, node_mib_per_second: ours, peer_mib_per_second: theirs }]) =>
-        `  64 MiB ${direction}: ${ratio}x ${peer} (${ours} and ${theirs} MiB/s; target ${target})`,
-    );
   return [
     "Artifacts",
     describeRounds([pulls]),
@@ -53,8 +48,9 @@ export function describeArtifacts({ pulls, filesystem, s3, gibibytes, memory }: 
       const ratio = medianRatio(pulls, "perSecond", `node ${kind}`, `registry ${kind}`);
       return `  ${kind} pulls: ${ratio}x docker-registry (target 2x)`;
     }),
-    ...describe(filesystem, "docker-registry", "1x"),
-    ...describe(s3, "direct S3", "0.8x"),
+    ...describeTransfers("filesystem", filesystem),
+    ...describeTransfers("S3", s3),
+    "  targets: 1.2x for a pull, and for a push to S3; eight pulls use both cores, with a manifest p99 under 50 ms",
     `  peak RSS in MiB in each quarter of ${gibibytes} GiB (target: flat, under 250 MB)`,
     ...Object.entries(memory).map(
       ([backend, { push, pull }]) => `    ${backend}: push ${push.join(" ")}, pull ${pull.join(" ")}`,

@@ -3,14 +3,22 @@ import { randomBytes } from "node:crypto";
 import { digestOf, manifestType } from "../../artifacts/clients.ts";
 import { manyClients, type Rounds, runRounds, type Scenario, warmUp } from "../rounds.ts";
 import type { Server } from "./servers.ts";
-import { startUpload } from "./transfers.ts";
+
+/** Starts an upload, and returns the URL that completes it. */
+export async function startUpload(url: string, digest: string): Promise<string> {
+  const response = await fetch(`${url}/v2/bench/blobs/uploads/`, { method: "POST" });
+  if (response.status !== 202) throw new Error(`POST ${response.url}: ${response.status} ${await response.text()}`);
+  const location = new URL(response.headers.get("location") ?? "", url);
+  location.searchParams.set("digest", digest);
+  return location.href;
+}
 
 async function put(url: string, type: string, body: Uint8Array<ArrayBuffer> | string): Promise<void> {
   const response = await fetch(url, { method: "PUT", headers: { "content-type": type }, body });
   if (response.status !== 201) throw new Error(`PUT ${url}: ${response.status} ${await response.text()}`);
 }
 
-async function pushImage(url: string, tag: string): Promise<Record<"manifest" | "blob", string>> {
+export async function pushImage(url: string, tag: string): Promise<Record<"manifest" | "blob", string>> {
   const push = async (type: string, content: Buffer<ArrayBuffer>): Promise<{ digest: string }> => {
     const descriptor = {
       mediaType: `application/vnd.oci.image.${type}`,

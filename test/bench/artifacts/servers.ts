@@ -10,7 +10,7 @@ import { until } from "../../support/until.ts";
 import { type S3Server, startS3Server } from "../../support/versitygw.ts";
 import { startProgram } from "../processes.ts";
 
-export const bucket = "artifacts";
+const bucket = "artifacts";
 
 export interface Server {
   url: string;
@@ -32,31 +32,47 @@ export async function startNode(resources: AsyncDisposableStack, program: string
 function toS3Options({ url, owner }: S3Server): object {
   const credentials = { access_key_id: owner.accessKeyId, secret_access_key: owner.secretAccessKey };
   return {
-    // Each blob is read once, so every read comes from the bucket.
+    // No block fits into the cache, so every read comes from the bucket.
+    cache_size: "1Mi",
     storage: { backend: "s3", s3: { bucket, endpoint: url, path_style: true, ...credentials } },
   };
 }
 
 export async function startBucket(resources: AsyncDisposableStack): Promise<S3Server> {
-  const s3 = await startS3Server();
+  const s3 = await startS3Server({ keepAlive: true });
   resources.defer(s3.stop);
   await s3.createBucket(bucket);
   return s3;
 }
 
+/** Without redirects, every byte passes through the registry, as it does through the node. */
+function toS3Driver({ url, owner }: S3Server): object {
+  const credentials = { accesskey: owner.accessKeyId, secretkey: owner.secretAccessKey };
+  // `skipverify` selects a transport that does not wait for `100 Continue`. With versitygw, each part would wait for a second.
+  const connection = { region: "us-east-1", regionendpoint: url, secure: false, skipverify: true };
+  return {
+    s3: { bucket, rootdirectory: "/registry", ...connection, ...credentials },
+    redirect: { disable: true },
+  };
+}
+
 /** Starts Debian's docker-registry with the package's descriptor cache, but without authentication and request logs. */
-export async function startDockerRegistry(resources: AsyncDisposableStack): Promise<Server> {
+export async function startDockerRegistry(resources: AsyncDisposableStack, s3?: S3Server): Promise<Server> {
   await ensureDebianPackages(["docker-registry"]);
   const { path } = resources.use(temporaryFolder());
   const [port = 0] = await freePorts(1);
+  const driver = s3 === undefined ? { filesystem: { rootdirectory: join(path, "data") } } : toS3Driver(s3);
   const config = {
     version: 0.1,
     log: { level: "error", accesslog: { disabled: true } },
-    storage: { filesystem: { rootdirectory: join(path, "data") }, cache: { blobdescriptor: "inmemory" } },
+    storage: { ...driver, cache: { blobdescriptor: "inmemory" } },
     http: { addr: `127.0.0.1:${port}` },
   };
   await writeFile(join(path, "config.yml"), stringify(config));
-  const registry = startProgram(["docker-registry", "serve", join(path, "config.yml")], { log: join(path, "log") });
+  const registry = startProgram(["docker-registry", "serve", join(path, "config.yml")], {
+    log: join(path, "log"),
+    environment: { AWS_EC2_METADATA_DISABLED: "true" },
+  });
   resources.defer(registry.stop);
   const url = `http://127.0.0.1:${port}`;
   await until("docker-registry responds", 10_000, async () => (await fetch(`${url}/v2/`)).ok || undefined);

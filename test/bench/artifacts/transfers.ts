@@ -1,72 +1,151 @@
-/** Pushes and pulls of 64 MiB, one at a time. curl is the client of every server. */
+/** Pushes and pulls of 64 MiB. curl is the client of both servers. */
 import { randomBytes } from "node:crypto";
-import { writeFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { digestOf } from "../../artifacts/clients.ts";
+import { setTimeout as delay } from "node:timers/promises";
+import { digestOf, manifestType } from "../../artifacts/clients.ts";
 import { run } from "../../support/command.ts";
 import { temporaryFolder } from "../../support/temporary.ts";
-import type { S3Server } from "../../support/versitygw.ts";
 import { percentile } from "../measure.ts";
-import { bucket, type Server } from "./servers.ts";
+import { pushImage, startUpload } from "./pulls.ts";
+import type { Server } from "./servers.ts";
 
 const mebibytes = 64;
-const blobsPerRound = 3;
+const blobsPerRound = 2;
 const roundCount = 5;
+const concurrentPulls = 8;
+/** Each of the concurrent clients pulls its blob this often in a round. */
+const repeats = 3;
+const manifestPauseMilliseconds = 5;
 
-type Direction = "push" | "pull";
+type Side = "node" | "registry";
 
-/** Returns the arguments of curl that push or pull a blob. */
-type Target = Record<Direction, (digest: string) => Promise<string[]> | string[]>;
-
-/** Medians of all rounds. The ratio is computed within each round. */
-export type Comparison = Record<Direction, { node_mib_per_second: number; peer_mib_per_second: number; ratio: number }>;
-
-/** Starts an upload, and returns the URL that completes it. */
-export async function startUpload(url: string, digest: string): Promise<string> {
-  const response = await fetch(`${url}/v2/bench/blobs/uploads/`, { method: "POST" });
-  if (response.status !== 202) throw new Error(`POST ${response.url}: ${response.status} ${await response.text()}`);
-  const location = new URL(response.headers.get("location") ?? "", url);
-  location.searchParams.set("digest", digest);
-  return location.href;
+interface Usage {
+  mib_per_second: number;
+  /** The server's CPU time, without that of the client and of S3. */
+  cpu_ms_per_mib: number;
+  main_thread_ms_per_mib: number;
+  cores: number;
 }
 
-export function toRegistryTarget({ url }: Server): Target {
+/** Medians of all rounds. The ratio of the throughputs is computed within each round. */
+interface Result extends Record<Side, Usage> {
+  ratio: number;
+}
+
+export interface Comparison {
+  push: Result;
+  pull: Result;
+  concurrent: Result;
+  /** The latency of all manifest pulls during the concurrent pulls. */
+  manifests: Record<Side, { count: number; p99_ms: number }>;
+}
+
+/** Returns the seconds that curl took for the URLs, one after the other, without the time to start it. */
+async function curl(direction: "upload" | "download", urls: readonly string[], ...options: string[]): Promise<number> {
+  const report = `%{time_total} %{size_${direction}}\n`;
+  const targets = urls.flatMap((url) => ["--output", "/dev/null", url]);
+  const output = await run("curl", ["-sS", "--fail", "--write-out", report, ...options, ...targets]);
+  let total = 0;
+  for (const line of output.trim().split("\n")) {
+    const [seconds = NaN, size] = line.split(" ").map(Number);
+    if (size !== mebibytes * 2 ** 20) throw new Error(`the ${direction} of ${urls[0]} transferred ${size} bytes`);
+    total += seconds;
+  }
+  return total;
+}
+
+async function push({ url }: Server, digest: string, file: string): Promise<number> {
+  const began = performance.now();
+  const location = await startUpload(url, digest);
+  const seconds = (performance.now() - began) / 1000;
+  const type = "Content-Type: application/octet-stream";
+  return seconds + (await curl("upload", [location], "--header", type, "--upload-file", file));
+}
+
+function pull({ url }: Server, digest: string, times = 1): Promise<number> {
+  return curl(
+    "download",
+    Array.from({ length: times }, () => `${url}/v2/bench/blobs/${digest}`),
+  );
+}
+
+/** Returns the seconds that all pulls took, and adds the milliseconds of each manifest pull meanwhile to `latencies`. */
+async function pullConcurrently(server: Server, digests: readonly string[], latencies: number[]): Promise<number> {
+  const done = new AbortController();
+  const began = performance.now();
+  const pullBlobs = async (): Promise<number> => {
+    // Starting a process blocks this one, so all of them start before the first manifest pull.
+    await Promise.all(digests.map((digest) => pull(server, digest, repeats))).finally(() => {
+      done.abort();
+    });
+    return (performance.now() - began) / 1000;
+  };
+  const pullManifests = async (): Promise<void> => {
+    while (!done.signal.aborted) {
+      const sent = performance.now();
+      const response = await fetch(`${server.url}/v2/bench/manifests/probe`, { headers: { accept: manifestType } });
+      const text = await response.text();
+      if (!response.ok) throw new Error(`GET ${response.url}: ${response.status} ${text}`);
+      latencies.push(performance.now() - sent);
+      await delay(manifestPauseMilliseconds);
+    }
+  };
+  const [seconds] = await Promise.all([pullBlobs(), pullManifests()]);
+  return seconds;
+}
+
+/** Returns the CPU time of each thread in milliseconds. `schedstat` is exact, whereas `stat` counts ticks of 10 ms. */
+async function readThreadTimes(pid: number): Promise<Map<string, number>> {
+  const times = new Map<string, number>();
+  for (const thread of await readdir(`/proc/${pid}/task`)) {
+    const text = await readFile(`/proc/${pid}/task/${thread}/schedstat`, "utf8").catch(() => undefined);
+    if (text !== undefined) times.set(thread, Number(text.split(" ")[0]) / 1e6);
+  }
+  return times;
+}
+
+/** @param work transfers `blobs` blobs, and returns the seconds that this took */
+async function measureUsage({ pid }: Server, blobs: number, work: () => Promise<number>): Promise<Usage> {
+  const before = await readThreadTimes(pid);
+  const seconds = await work();
+  const after = await readThreadTimes(pid);
+  const usedBy = (thread: string): number => (after.get(thread) ?? 0) - (before.get(thread) ?? 0);
+  const total = [...after.keys()].reduce((sum, thread) => sum + usedBy(thread), 0);
   return {
-    push: async (digest) => ["--header", "Content-Type: application/octet-stream", await startUpload(url, digest)],
-    pull: (digest) => [`${url}/v2/bench/blobs/${digest}`],
+    mib_per_second: (blobs * mebibytes) / seconds,
+    cpu_ms_per_mib: total / (blobs * mebibytes),
+    main_thread_ms_per_mib: usedBy(String(pid)) / (blobs * mebibytes),
+    cores: total / 1000 / seconds,
   };
 }
 
-/** One request per object. Like the node, the client signs the SHA-256 of the body. */
-export function toBucketTarget({ url, owner }: S3Server): Target {
-  const hex = (digest: string): string => digest.replace("sha256:", "");
-  const sign = (digest: string, bodyDigest: string): string[] => [
-    ...["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", `${owner.accessKeyId}:${owner.secretAccessKey}`],
-    ...["--header", `x-amz-content-sha256: ${hex(bodyDigest)}`, `${url}/${bucket}/direct/${hex(digest)}`],
-  ];
-  return { push: (digest) => sign(digest, digest), pull: (digest) => sign(digest, digestOf("")) };
+/** The servers take turns going first. */
+async function measureRound(round: number, measure: (side: Side) => Promise<Usage>): Promise<Record<Side, Usage>> {
+  return round % 2 === 0
+    ? { node: await measure("node"), registry: await measure("registry") }
+    : { registry: await measure("registry"), node: await measure("node") };
 }
 
-/** Returns MiB per second. The time to start curl is left out. */
-async function transfer(target: Target, direction: Direction, files: ReadonlyMap<string, string>): Promise<number> {
-  const report = `%{time_total} %{size_${direction === "push" ? "upload" : "download"}}`;
-  let seconds = 0;
-  for (const [digest, file] of files) {
-    const began = performance.now();
-    const args = [...(await target[direction](digest)), ...(direction === "push" ? ["--upload-file", file] : [])];
-    seconds += (performance.now() - began) / 1000;
-    const output = await run("curl", ["-sS", "--fail", "--output", "/dev/null", "--write-out", report, ...args]);
-    const [took = NaN, size] = output.split(" ").map(Number);
-    if (size !== mebibytes * 2 ** 20) throw new Error(`the ${direction} of ${digest} transferred ${size} bytes`);
-    seconds += took;
-  }
-  return (files.size * mebibytes) / seconds;
+/** The first round is the warm-up. */
+function summarize([, ...rounds]: readonly Record<Side, Usage>[]): Result {
+  const median = (pick: (round: Record<Side, Usage>) => number, digits = 2): number =>
+    Number(percentile(rounds.map(pick), 0.5).toFixed(digits));
+  const summarizeSide = (side: Side): Usage => ({
+    mib_per_second: median((round) => round[side].mib_per_second, 0),
+    cpu_ms_per_mib: median((round) => round[side].cpu_ms_per_mib),
+    main_thread_ms_per_mib: median((round) => round[side].main_thread_ms_per_mib),
+    cores: median((round) => round[side].cores),
+  });
+  const ratio = median(({ node, registry }) => node.mib_per_second / registry.mib_per_second);
+  return { node: summarizeSide("node"), registry: summarizeSide("registry"), ratio };
 }
 
-/** Each round pushes new random blobs to both servers, and pulls each blob once. */
-export async function compareTransfers(node: Target, peer: Target): Promise<Comparison> {
+/** Each round pushes new random blobs to both servers and pulls each once. Then eight clients pull different blobs. */
+export async function compareTransfers(servers: Readonly<Record<Side, Server>>): Promise<Comparison> {
   using folder = temporaryFolder();
-  const rates: Record<Direction, { node: number; peer: number }[]> = { push: [], pull: [] };
+  const rounds: Record<"push" | "pull" | "concurrent", Record<Side, Usage>[]> = { push: [], pull: [], concurrent: [] };
+  const pushed: string[] = [];
   for (let round = 0; round <= roundCount; round += 1) {
     const files = new Map<string, string>();
     for (let index = 0; index < blobsPerRound; index += 1) {
@@ -74,22 +153,52 @@ export async function compareTransfers(node: Target, peer: Target): Promise<Comp
       await writeFile(file, content, { flush: true });
       files.set(digestOf(content), file);
     }
+    pushed.push(...files.keys());
     for (const direction of ["push", "pull"] as const) {
-      const rate = { node: 0, peer: 0 };
-      for (const side of round % 2 === 0 ? (["node", "peer"] as const) : (["peer", "node"] as const)) {
-        rate[side] = await transfer({ node, peer }[side], direction, files);
-      }
-      // The first round is the warm-up.
-      if (round > 0) rates[direction].push(rate);
+      const measure = (side: Side): Promise<Usage> =>
+        measureUsage(servers[side], files.size, async () => {
+          let seconds = 0;
+          for (const [digest, file] of files) {
+            seconds += await (direction === "push" ? push(servers[side], digest, file) : pull(servers[side], digest));
+          }
+          return seconds;
+        });
+      rounds[direction].push(await measureRound(round, measure));
     }
   }
-  const summarize = (rounds: (typeof rates)[Direction]): Comparison[Direction] => {
-    const median = (pick: (rate: (typeof rounds)[number]) => number): number => percentile(rounds.map(pick), 0.5);
-    return {
-      node_mib_per_second: Math.round(median((rate) => rate.node)),
-      peer_mib_per_second: Math.round(median((rate) => rate.peer)),
-      ratio: Number(median((rate) => rate.node / rate.peer).toFixed(2)),
-    };
+  for (const { url } of Object.values(servers)) await pushImage(url, "probe");
+  const digests = pushed.slice(-concurrentPulls);
+  const latencies: Record<Side, number[]> = { node: [], registry: [] };
+  for (let round = 0; round <= roundCount; round += 1) {
+    const measure = (side: Side): Promise<Usage> =>
+      measureUsage(servers[side], repeats * digests.length, () =>
+        pullConcurrently(servers[side], digests, round === 0 ? [] : latencies[side]),
+      );
+    rounds.concurrent.push(await measureRound(round, measure));
+  }
+  const summarizeLatency = (side: Side): Comparison["manifests"][Side] => ({
+    count: latencies[side].length,
+    p99_ms: Math.round(percentile(latencies[side], 0.99)),
+  });
+  return {
+    push: summarize(rounds.push),
+    pull: summarize(rounds.pull),
+    concurrent: summarize(rounds.concurrent),
+    manifests: { node: summarizeLatency("node"), registry: summarizeLatency("registry") },
   };
-  return { push: summarize(rates.push), pull: summarize(rates.pull) };
+}
+
+export function describeTransfers(backend: string, { manifests, ...results }: Comparison): string[] {
+  const describe = (name: string, { ratio, node, registry }: Result): string =>
+    `    ${name}: ${ratio}x, ${node.mib_per_second} (${registry.mib_per_second}) MiB/s, ` +
+    `${node.cores} (${registry.cores}) cores, ${node.cpu_ms_per_mib} (${registry.cpu_ms_per_mib}) ms of CPU per MiB, ` +
+    `of which ${node.main_thread_ms_per_mib} on the main thread`;
+  return [
+    `  64 MiB blobs, ${backend} (docker-registry in parentheses)`,
+    describe("push", results.push),
+    describe("pull", results.pull),
+    describe("eight pulls", results.concurrent),
+    `    manifest p99 meanwhile: ${manifests.node.p99_ms} (${manifests.registry.p99_ms}) ms, ` +
+      `of ${manifests.node.count} (${manifests.registry.count}) requests`,
+  ];
 }
