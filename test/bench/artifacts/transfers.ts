@@ -38,7 +38,7 @@ export interface Comparison {
   pull: Result;
   concurrent: Result;
   /** The latency of all manifest pulls during the concurrent pulls. */
-  manifests: Record<Side, { count: number; p99_ms: number }>;
+  manifests: Record<Side, { count: number; rejected: number; p99_ms: number }>;
 }
 
 /** Returns the seconds that curl took for the URLs, one after the other, without the time to start it. */
@@ -86,8 +86,9 @@ async function pullConcurrently(server: Server, digests: readonly string[], late
       const sent = performance.now();
       const response = await fetch(`${server.url}/v2/bench/manifests/probe`, { headers: { accept: manifestType } });
       const text = await response.text();
-      if (!response.ok) throw new Error(`GET ${response.url}: ${response.status} ${text}`);
-      latencies.push(performance.now() - sent);
+      if (!response.ok && response.status !== 503) throw new Error(`GET ${response.url}: ${response.status} ${text}`);
+      // An overloaded node sheds requests, which must not improve its latency.
+      latencies.push(response.ok ? performance.now() - sent : Infinity);
       await delay(manifestPauseMilliseconds);
     }
   };
@@ -178,6 +179,7 @@ export async function compareTransfers(servers: Readonly<Record<Side, Server>>):
   }
   const summarizeLatency = (side: Side): Comparison["manifests"][Side] => ({
     count: latencies[side].length,
+    rejected: latencies[side].filter((latency) => latency === Infinity).length,
     p99_ms: Math.round(percentile(latencies[side], 0.99)),
   });
   return {
@@ -199,6 +201,6 @@ export function describeTransfers(backend: string, { manifests, ...results }: Co
     describe("pull", results.pull),
     describe("eight pulls", results.concurrent),
     `    manifest p99 meanwhile: ${manifests.node.p99_ms} (${manifests.registry.p99_ms}) ms, ` +
-      `of ${manifests.node.count} (${manifests.registry.count}) requests`,
+      `of ${manifests.node.count} (${manifests.registry.count}) requests; ${manifests.node.rejected} (${manifests.registry.rejected}) rejected`,
   ];
 }
