@@ -82,6 +82,14 @@ export class Content {
     for await (const { bytes } of this.#readAhead(blocks, fetch)) yield bytes;
   }
 
+  /**
+   * Reads a block of an upload that is still running.
+   * @throws ApiProblem
+   */
+  async *readBlock(block: BlockRef): AsyncGenerator<Buffer, void> {
+    for await (const { bytes } of this.#readAhead([block], (each) => this.#blocks.read(each))) yield bytes;
+  }
+
   async *#readAhead<Block extends BlockRef>(
     blocks: Iterable<Block>,
     fetch: (block: Block) => Promise<Lease>,

@@ -45,7 +45,7 @@ export class BlobFill {
    * Yields the whole blob, like `Content.read`. The last block waits for the digest, so no client gets all of a wrong blob.
    * @throws ApiProblem, StoreError
    */
-  async *read({ store, blocks, content }: ArtifactContext): AsyncGenerator<Buffer, void> {
+  async *read({ store, content }: ArtifactContext): AsyncGenerator<Buffer, void> {
     // The headers go first, because containerd waits only 30 s for them.
     yield Buffer.alloc(0);
     let start = 0;
@@ -55,11 +55,12 @@ export class BlobFill {
         await this.#progress.promise;
         continue;
       }
-      // If the cluster has the blob already, these blocks are deleted at the end.
-      const lease = await blocks.read(block).catch(() => undefined);
-      if (lease === undefined) break;
-      yield lease.bytes;
-      lease.release();
+      try {
+        yield* content.readBlock(block);
+      } catch {
+        // If the cluster has the blob already, these blocks are deleted at the end.
+        break;
+      }
       [index, start] = [index + 1, start + block.size];
     }
     const blob = await this.stored;
