@@ -67,6 +67,10 @@ const retentionWords =
 
 /** The options that use those words but delete no stored data, by reason. */
 const exemptions: Readonly<Record<string, readonly string[]>> = {
+  "they limit a cache of another registry": [
+    "artifacts.upstreams.[].tag_ttl",
+    "artifacts.upstreams.[].keep_pulled_within",
+  ],
   "Previews report the deletion of the resource itself": [
     "target.single_node.keep_data",
     "target.local_cluster.keep_data",
