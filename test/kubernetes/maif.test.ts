@@ -168,7 +168,7 @@ test("a pod runs from an image in the registry, with the documented steps and on
   await assert.rejects(pushImage(t, image, pullKey), /denied/i);
   const digest = await pushImage(t, image, String(outputs["adminToken"]?.value));
 
-  await assertPullFails("anonymous", image, /401 Unauthorized|no basic auth credentials/);
+  await assertPullFails("anonymous", image, /pull access denied/);
   await runDocumented(stack, "create secret");
   await runDocumented(stack, "kubectl run");
   const imageId = "jsonpath={.status.containerStatuses[0].imageID}";
