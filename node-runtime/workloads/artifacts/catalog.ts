@@ -1,29 +1,17 @@
 /** Changes the manifests, versions and tags of repositories. Outside caches, no manifest refers to something that is missing. */
-import { createHash } from "node:crypto";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Operation } from "../../store/store.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import type { ParsedManifest, Reference } from "./input/manifest.ts";
 import { algorithmOf, matchesAny } from "./input/names.ts";
-import {
-  decode,
-  keys,
-  type ManifestRecord,
-  put,
-  read,
-  readAll,
-  type Reader,
-  remove,
-  removeAll,
-  scan,
-} from "./layout.ts";
+import { decode, keys, type ManifestRecord, put, read, type Reader, remove, removeAll, scan } from "./layout.ts";
 import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
+import { orphan, orphanDependents, removeManifest } from "./manifest-removal.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
 import { attaches, isAttachment, isCosignTag, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
-import type { Commit } from "./transactions.ts";
-import type { Uploads } from "./uploads.ts";
+import { digestOf, type Uploads } from "./uploads.ts";
 
 interface CatalogDeps extends ArtifactContext {
   readonly links: Links;
@@ -69,41 +57,6 @@ export async function findNewestVersion(store: Reader, name: string): Promise<Ve
   return entry && decode<VersionRecord>(entry).value;
 }
 
-/**
- * Lets garbage collection take the manifests that were pushed only for this one: its children, referrers and attachments,
- * unless they are versions. Call it before the manifest is deleted. Marking them early is harmless.
- */
-export async function orphanDependents(
-  store: Reader,
-  commit: Commit,
-  name: string,
-  digest: string,
-  { references }: ManifestRecord,
-): Promise<void> {
-  const referrers = await readAll(store, keys.referrer(name, digest));
-  const attachments = [...(await readAll(store, keys.tag(name, digest.replace(":", "-")))).values()];
-  const attached = attachments.filter(isAttachment).map((tag) => tag.digest);
-  for (const dependent of [...references, ...referrers.keys(), ...attached]) {
-    const operations = await orphan(store, name, dependent);
-    if (operations.length > 0) await commit(operations);
-  }
-}
-
-async function orphan(store: Reader, name: string, digest: string): Promise<Operation[]> {
-  const record = (await read(store, keys.manifest(name, digest)))?.value;
-  if (record === undefined || record.version !== undefined || record.orphaned === true) return [];
-  return [put(keys.manifest(name, digest), { ...record, orphaned: true })];
-}
-
-/** Deletes a manifest and its version. The caller deletes its tags, and has checked that nothing refers to it. */
-export function removeManifest(name: string, digest: string, { version, subject }: ManifestRecord): Operation[] {
-  return [
-    remove(keys.manifest(name, digest)),
-    ...(version === undefined ? [] : [remove(keys.version(name, version))]),
-    ...(subject === undefined ? [] : [remove(keys.referrer(name, subject, digest))]),
-  ];
-}
-
 export class Catalog {
   readonly #deps: CatalogDeps;
 
@@ -132,8 +85,7 @@ export class Catalog {
   async push(name: string, push: ManifestPush): Promise<Pushed> {
     const { store, locks, uploads, metrics, now } = this.#deps;
     const { bytes, manifest, tags, condition } = push;
-    const algorithm = algorithmOf(push.digest);
-    const digest = `${algorithm}:${createHash(algorithm).update(bytes).digest("hex")}`;
+    const digest = await digestOf([bytes], algorithmOf(push.digest));
     if (digest !== (push.digest ?? digest)) {
       throw artifactProblem("invalid-digest", `the manifest has the digest ${digest}, not ${push.digest}`);
     }

@@ -5,7 +5,6 @@ import { StoreError } from "../../../store/errors.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
 import type { Compare, Store } from "../../../store/store.ts";
 import { areAllNodesCurrent, type ArtifactContext } from "../context.ts";
-import { orphanDependents, removeManifest } from "../catalog.ts";
 import {
   decode,
   discardBlocks,
@@ -19,6 +18,7 @@ import {
   unchanged,
 } from "../layout.ts";
 import type { Links } from "../links.ts";
+import { orphanDependents, removeManifest } from "../manifest-removal.ts";
 import { type Commit, ensureRandom } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
 import { migrateAttachments } from "./attachment-migration.ts";

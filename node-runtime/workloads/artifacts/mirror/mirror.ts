@@ -12,7 +12,7 @@ import { algorithmOf, isDigest, matchesAny } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
 import { artifactProblem, blobNotFound, hasCode, manifestNotFound } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
-import type { Uploads } from "../uploads.ts";
+import { digestOf, type Uploads } from "../uploads.ts";
 import { BlobFill } from "./blob-fill.ts";
 import { findUpstream, getRemoteName } from "./names.ts";
 import { UpstreamClient, type UpstreamResponse } from "./upstream-client.ts";
@@ -213,8 +213,7 @@ export class Mirror {
     }
     const bytes = await client.readDocument(response);
     const claimed = [reference, response.headers["docker-content-digest"]].find(isDigest);
-    const algorithm = algorithmOf(claimed);
-    const digest = `${algorithm}:${createHash(algorithm).update(bytes).digest("hex")}`;
+    const digest = await digestOf([bytes], algorithmOf(claimed));
     if (digest !== (claimed ?? digest)) throw client.fail(`has sent wrong content for ${claimed}`);
     const manifest = parseManifest(bytes, response.headers["content-type"]?.toString());
     const tags = isDigest(reference) ? [] : [reference];
