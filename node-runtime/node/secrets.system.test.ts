@@ -86,6 +86,9 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
               secret_access_key: secrets["artifacts.storage.s3.secretAccessKey"],
             },
           },
+          upstreams: [
+            { registry: "registry.test", username: "acme", password: secrets["artifacts.upstreams.[].password"] },
+          ],
         },
       },
       environment: {},

@@ -106,6 +106,7 @@ const candidateStrings = [
   "orders.example.com",
   "Z0123456789ABCDEFGHIJ",
   "numa-node-0",
+  `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${"A".repeat(43)}`,
   "1.35",
   "203.0.113.0/24",
   "arn:aws:iam::111122223333:role/oncall",

@@ -3,14 +3,16 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdir, writeFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { createServer, type RequestListener } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { stringify } from "yaml";
 import { planContainerdFiles } from "../../components/plan/registry.ts";
 import { startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
+import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { startDedicatedDocker } from "../support/docker.ts";
 import { freePorts } from "../support/ports.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -171,6 +173,29 @@ test("a full quota, a proxy's 404 and a new upstream hide nothing", async (t) =>
   await client.pull("docker.io/app", "v1");
   await client.expect(204, "DELETE", `${base}/docker.io/app`);
   await node.stop();
+});
+
+test("it trusts an upstream's private CA only if it is configured, and follows no redirect to plain HTTP", async (t) => {
+  const origin = (await startClockedNode(t)).client;
+  const { certFile, keyFile } = await writeTestCertificate(folderFor(t));
+  const [cert, key] = [await readFile(certFile, "utf8"), await readFile(keyFile)];
+  const server = createTlsServer({ cert, key }, ({ url: path = "" }, response) => {
+    if (path.endsWith("/plain")) response.writeHead(307, { location: origin.url + path }).end();
+    else response.writeHead(200, { "content-type": manifestType }).end('{"schemaVersion":2,"layers":[]}');
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => {
+    server.close().closeAllConnections();
+  });
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const upstreams = [
+    { registry: "trusted.test", url, ca_certificate: cert },
+    { registry: "unknown.test", url },
+  ];
+  const { client } = await startClockedNode(t, { upstreams });
+  await client.expect(200, "GET", "/v2/trusted.test/a/manifests/v1");
+  await client.expect(424, "GET", "/v2/unknown.test/a/manifests/v1");
+  assert.match((await client.expect(424, "GET", "/v2/trusted.test/a/manifests/plain")).bytes.toString(), /without TLS/);
 });
 
 test("it verifies digests, streams a blob while it arrives, and keeps its credential from other hosts", async (t) => {

@@ -25,6 +25,7 @@ export const secrets = {
   "vectors.embedding.apiKey": "SECRET-embedding-key-Jq6Ve2hT",
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
   "artifacts.storage.s3.secretAccessKey": "SECRET-object-key-Nv1Cg5yR",
+  "artifacts.upstreams.[].password": "SECRET-upstream-password-Xe8Hb3kU",
   /** Valid and invalid credentials that clients present. */
   password: "SECRET-password-Dk8Ju1oM",
   wrongKey: "SECRET-wrong-key-Ea7Lp3zT",

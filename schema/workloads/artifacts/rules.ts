@@ -1,6 +1,7 @@
 /** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
+import { threeRegions } from "../../rules/region-examples.ts";
 import { checkEach, checkUnique, type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 import { hasKeepOption } from "./tag-options.ts";
@@ -226,10 +227,9 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
           want: "keep_last or keep_pushed_within",
         }),
       ),
-    counterexample: {
-      regions: { mode: "standby" },
+    counterexample: threeRegions("standby", [], {
       artifacts: { retention: { tags: [{ ...exampleTags, keep_pulled_within: "30d" }] } },
-    },
+    }),
   },
   {
     id: "placement-needs-regions-and-disks",

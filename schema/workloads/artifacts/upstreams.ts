@@ -40,6 +40,7 @@ export const upstream = section(
     caCertificate: option(pemCertificate().optional(), {
       description: "CA certificates in PEM format to trust for this registry, in addition to the public ones.",
       apply: "hot",
+      example: "-----BEGIN CERTIFICATE-----…",
     }),
     repositories: option(requiredRepositoryPatterns().optional(), {
       description: "The registry's repositories that may be fetched. Default: all.",
