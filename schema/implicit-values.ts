@@ -57,6 +57,8 @@ export const implicitDefaults: Readonly<Record<string, (config: NodeConfig) => u
   "security.addressRateLimit.burstSize": ({ security: { addressRateLimit } }) =>
     addressRateLimit.requestsPerSecond && 2 * addressRateLimit.requestsPerSecond,
   "monitoring.metricsHost": ({ api }) => api.host,
+  "tasks.retention.failedTasks": ({ tasks }) => tasks.retention.finishedTasks,
+  "tasks.retention.maxFailedTasks": ({ tasks }) => tasks.retention.maxFinishedTasks,
   "backup.keep.minimum": () => defaultMinimumBackups,
   "backup.storage.path": (config) => fromDataDir(config, "-backups"),
   "backup.storage.prefix": ({ cluster }) => cluster.name,

@@ -1049,13 +1049,13 @@ export interface GcArgs {
 
 /** The workload of system coordinator: a replicated queue of tasks that workers claim, run and complete. */
 export interface TasksArgs {
-  /** Time without a heartbeat after which a claim expires and the task is retried. Cluster downtime does not count. Default: "30s". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
+  /** Time without a heartbeat after which a claim expires and the task is retried, unless the claim sets its own lease. Cluster downtime does not count. Default: "30s". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
   heartbeatTimeout?: Input<string>;
   /** How often the cluster checks for expired claims, missed deadlines and due retries. Default: "1s". Range: 100ms to 1m. Apply mode: hot. Since 0.1.0. */
   sweepInterval?: Input<string>;
-  /** Time after submission at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Range: 1s to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Range: 1s to 365d. Apply mode: hot. Since 0.1.0. */
   defaultDeadline?: Input<string>;
-  /** Maximum number of queued tasks. Further submissions get status 429 with Retry-After. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
   maxQueued?: Input<number>;
   /** Maximum number of tasks that one request may claim. Default: 100. Range: 1 to 1000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
   maxClaim?: Input<number>;
@@ -1095,10 +1095,14 @@ export interface TasksRetryArgs {
 
 /** Retention of finished tasks and of the operations log. */
 export interface TasksRetentionArgs {
-  /** How long a completed, failed or cancelled task is kept. Deletes data if lowered: older finished tasks and their results. Default: "7d". Range: 1m to 365d. Apply mode: hot. Since 0.1.0. */
+  /** How long a completed or cancelled task is kept. Deletes data if lowered: older finished tasks and their results. Default: "7d". Range: 1m to 365d. Apply mode: hot. Since 0.1.0. */
   finishedTasks?: Input<string>;
-  /** Maximum number of finished tasks to keep. The oldest are deleted first. Deletes data if lowered: the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of completed and cancelled tasks to keep. The oldest are deleted first. Deletes data if lowered: the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
   maxFinishedTasks?: Input<number>;
+  /** How long a failed task is kept. If unset, it equals `finished_tasks`. Deletes data if lowered: older failed tasks. Range: 1m to 365d. Apply mode: hot. Since 0.1.0. */
+  failedTasks?: Input<string>;
+  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`. Deletes data if lowered: the oldest failed tasks. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. Since 0.1.0. */
+  maxFailedTasks?: Input<number>;
   /** Maximum number of entries in the operations log. The oldest are deleted first. Deletes data if lowered: the oldest entries of the operations log. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. Since 0.1.0. */
   maxOperations?: Input<number>;
 }

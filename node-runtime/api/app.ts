@@ -75,7 +75,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   const proxies = hasHostnames ? new TrustedProxies(api.trustedProxies, deps.now) : undefined;
   const rewriteUrl = deps.slot.workload.rewriteUrl?.bind(deps.slot.workload);
   const options: FastifyServerOptions = {
-    ...(rewriteUrl === undefined ? {} : { rewriteUrl: ({ url = "/" }) => rewriteUrl(url) }),
+    ...(rewriteUrl === undefined ? {} : { rewriteUrl: (request) => rewriteUrl(request.url ?? "/", request) }),
     ...(serverFactory === undefined ? {} : { serverFactory }),
     loggerInstance: deps.log,
     // A log line per request would cost more than the request itself. The error handler logs failures.

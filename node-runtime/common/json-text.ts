@@ -76,6 +76,26 @@ export function splitJson<Name extends string>(text: string, names: readonly Nam
   return { rest: rest + text.slice(restUntil), texts, depth };
 }
 
+/**
+ * Returns the elements of an array.
+ * @param text a valid JSON array without surrounding whitespace
+ */
+export function splitJsonArray(text: JsonText): JsonText[] {
+  const elements: JsonText[] = [];
+  let start = 1;
+  for (let at = 1; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    if (code === quote) at = findClosingQuote(text, at);
+    else if (code === openBrace || code === openBracket) at = skipNested(text, at).end;
+    else if (code === comma || code === closeBracket) {
+      const element = text.slice(start, at).trim();
+      if (element !== "") elements.push(element as JsonText);
+      start = at + 1;
+    }
+  }
+  return elements;
+}
+
 /** Every character of a payload passes through this loop, so it compares with as few values as possible. */
 function skipNested(text: string, start: number): { end: number; depth: number } {
   let level = 0;

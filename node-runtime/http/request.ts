@@ -40,6 +40,8 @@ declare module "fastify" {
     readsReplica?: boolean;
     /** Accepts a credential as the password of Basic authentication. Browsers cache those, so most routes do not. */
     basicAuth?: boolean;
+    /** Accepts AWS Signature Version 4 for the service `sqs`. The route's body must be a Buffer. */
+    sigV4?: boolean;
     /** Returns the credential that a bearer token stands for, which is then checked as usual. Undefined means none. */
     unwrapCredential?: (request: Request, text: string) => string | undefined;
     /** Whether a data route admits this request without a credential, even though authentication is enabled. */

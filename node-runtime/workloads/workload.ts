@@ -1,4 +1,5 @@
 /** The interface between the node and a workload (tasks, inference, vectors, artifacts), which keeps the node generic. */
+import type { IncomingMessage } from "node:http";
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyRequest } from "fastify";
@@ -174,8 +175,8 @@ export interface Workload {
     /** Additional fields of `GET /api/status`. */
     status?: Readonly<Record<string, unknown>>;
   };
-  /** Rewrites the URL of every request before routing, for path parameters that contain slashes. */
-  rewriteUrl?(url: string): string;
+  /** Rewrites the URL of every request before routing, for example if a path parameter contains slashes. */
+  rewriteUrl?(url: string, request: Pick<IncomingMessage, "method" | "headers">): string;
   /** The directory whose files `<folder>/<SHA-256>` peers may fetch over libp2p. */
   readonly sharedBlockDirectory?: string | undefined;
   readonly managedFiles?: ManagedFiles;

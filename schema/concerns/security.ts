@@ -19,7 +19,7 @@ const permission = () =>
 const collectionPattern = () =>
   matching(/^(?:\*|[A-Za-z0-9][A-Za-z0-9._-]{0,254}\*?)$/, "a collection name, or a prefix followed by *");
 const taskType = () =>
-  matching(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "a task type: up to 63 letters, digits and . _ : -");
+  matching(/^[A-Za-z0-9_-][A-Za-z0-9._:-]{0,79}$/, "a task type: up to 80 letters, digits and . _ : -");
 
 const rateLimit = () => ({
   requestsPerSecond: option(z.int().min(1).max(1_000_000).optional(), {

@@ -9,11 +9,14 @@ const maxQueueUsage = 0.9;
 const maxFailureRatio = 0.1;
 
 export function taskAlerts({ node, recorded, metrics, input, window }: RuleContext) {
-  const { tasks, queueLimit, rejected, claimed, maintenance } = metrics.tasks;
+  const { tasks, queueLimit, rejected, claimed, maintenance, held } = metrics.tasks;
   const { queueWait } = input.thresholds;
   // The gauges are cluster-wide, so every node reports the same value.
   const inCluster = (selector: string) => `max by (cluster) (${selector})`;
   const waiting = `sum by (cluster) (max by (cluster, status) (${node(tasks, { status: { matches: "pending|scheduled" } })}))`;
+  const pending = inCluster(node(tasks, { status: "pending" }));
+  // Nodes of earlier releases do not report held tasks.
+  const claimable = `(${pending} - ${inCluster(node(held))} or ${pending})`;
   const range = window("10m");
   return {
     "QueueTimeHigh/warning": {
@@ -24,7 +27,7 @@ export function taskAlerts({ node, recorded, metrics, input, window }: RuleConte
     },
     "TasksNotClaimed/warning": {
       // Queue wait is measured on claim, so QueueTimeHigh cannot fire if no worker claims tasks.
-      expression: `${inCluster(node(tasks, { status: "pending" }))} > 0 and on (cluster) sum by (cluster) (rate(${node(claimed, {}, range)})) == 0 and on (cluster) ${inCluster(node(maintenance))} == 0`,
+      expression: `${claimable} > 0 and on (cluster) sum by (cluster) (rate(${node(claimed, {}, range)})) == 0 and on (cluster) ${inCluster(node(maintenance))} == 0`,
       for: "5m",
       summary: "No worker is claiming tasks in {{ $labels.cluster }}",
       description: `{{ $value }} tasks in {{ $labels.cluster }} are pending, and no worker has claimed a task for ${range}.`,

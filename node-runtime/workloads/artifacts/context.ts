@@ -1,4 +1,5 @@
-import type { ClusterNode, WorkloadContext } from "../workload.ts";
+import { allNodesSupport } from "../format-version.ts";
+import type { WorkloadContext } from "../workload.ts";
 import type { Blocks } from "./blocks/blocks.ts";
 import type { BlockDirectory } from "./blocks/directory.ts";
 import type { Replicas } from "./blocks/replicas.ts";
@@ -28,10 +29,6 @@ export interface ArtifactContext extends Omit<WorkloadContext, "metrics" | "peer
 /** Nodes of earlier releases report none. They neither record pulls nor accept tokens, and make versions of signatures. */
 export const protocolVersion = 1;
 
-/** False during an upgrade from such a release, and until this node has joined its cluster. */
-export function areAllNodesCurrent({ nodeId, cluster }: Pick<WorkloadContext, "nodeId" | "cluster">): boolean {
-  const nodes = cluster.nodes();
-  const isOutdated = (node: ClusterNode): boolean =>
-    node.isReachable && node.nodeId !== nodeId && (node.formatVersion ?? 0) < protocolVersion;
-  return nodes.length > 0 && !nodes.some(isOutdated);
+export function areAllNodesCurrent(context: Pick<WorkloadContext, "nodeId" | "cluster">): boolean {
+  return allNodesSupport(context, protocolVersion);
 }

@@ -20,11 +20,12 @@ export function resolveRequestedTypes(request: FastifyRequest, requested: readon
   throw new ApiProblem("forbidden", `this credential is only for tasks of type ${allowed.join(" or ")}`);
 }
 
-/** Guards every route with a task id. A task's type never changes, so it can be checked before the handler. */
+/** Guards every route with a task id or a type in its path. */
 export function enforceAllowedTypes(app: FastifyInstance, reader: TaskReader): void {
   app.addHook("preHandler", (request, _reply, done) => {
     const allowed = getAllowedTypes(request);
-    const { id } = request.params as { id?: string };
+    const { id, type } = request.params as { id?: string; type?: string };
+    if (type !== undefined) resolveRequestedTypes(request, [type]);
     if (allowed.length === 0 || id === undefined) {
       done();
       return;

@@ -7,12 +7,14 @@ import { tooManyOpen } from "../../http/connection-limiter.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { TaskContext } from "./context.ts";
 import { followUpRead } from "./follow-up-reads.ts";
-import { getTaskIdFromKey, type LocatedTask, queueOrder, queuePrefix, typeQueuePrefix } from "./layout.ts";
+import { type LocatedTask, queuePrefix, typeQueuePrefix } from "./layout.ts";
 import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
-import { claim, passDeadline, release } from "./transitions.ts";
+import { claim, deadLetter, passDeadline, release, type Transition } from "./transitions.ts";
+import { type Candidate, CandidateReader, candidatesPerQueue } from "./types/candidates.ts";
+import type { RedrivePolicy } from "./types/type-policies.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
 
-interface ClaimRequest {
+export interface ClaimRequest {
   readonly workerId: string;
   /** Empty means all types. */
   readonly types: readonly string[];
@@ -20,12 +22,14 @@ interface ClaimRequest {
   readonly limit: number;
   /** Milliseconds to wait for the first task. */
   readonly wait: number;
+  /** Default: `tasks.heartbeat_timeout`. */
+  readonly lease?: number | undefined;
   /** Aborts if the client disconnects or is rejected from now on. In the latter case the reason is the ApiProblem. */
   readonly signal?: AbortSignal;
 }
 
 /** Maximum tasks assigned per round, about what fits in one transaction. */
-const tasksPerRound = 64;
+const tasksPerRound = candidatesPerQueue;
 
 /** Maximum queues read per round. */
 const queuesPerRound = 32;
@@ -50,12 +54,16 @@ interface Waiter {
 export class ClaimDispatcher {
   readonly #deps: TaskContext;
   readonly #waiters = new WaiterRegistry<Waiter>();
+  readonly #candidates: CandidateReader;
   #arrivals = 0;
   #waitingEnded = false;
   #running: Promise<void> | null = null;
 
   constructor(deps: TaskContext) {
     this.#deps = deps;
+    this.#candidates = new CandidateReader(deps, (type) => {
+      this.wake([type]);
+    });
   }
 
   get waiting(): number {
@@ -66,7 +74,18 @@ export class ClaimDispatcher {
    * Claims up to `limit` tasks, waiting for the first one. Returns none on timeout.
    * @throws ApiProblem `maintenance`; `overloaded` if other nodes kept winning or too many requests are waiting
    */
-  claim(request: ClaimRequest): Promise<readonly LocatedTask[]> {
+  async claim(request: ClaimRequest): Promise<readonly LocatedTask[]> {
+    const { settings, writer } = this.#deps;
+    const tasks = await this.#wait(request);
+    // Rewriting a claim stores its token, which it needs to survive a switchover. If that fails, the claim is still valid.
+    if (settings().hasStandbys)
+      await Promise.allSettled(
+        tasks.flatMap((located) => (located.claim ? [writer.writeClaim(located, located.claim)] : [])),
+      );
+    return tasks;
+  }
+
+  #wait(request: ClaimRequest): Promise<readonly LocatedTask[]> {
     return new Promise((resolve, reject) => {
       const onTimeout = () => {
         waiter.timedOut = true;
@@ -124,6 +143,7 @@ export class ClaimDispatcher {
   async stop(): Promise<void> {
     this.endWaiting();
     while (this.#running !== null) await this.#running;
+    this.#candidates.close();
   }
 
   #pump(): void {
@@ -164,7 +184,7 @@ export class ClaimDispatcher {
   }
 
   async #round(round: readonly Waiter[], queues: ReadonlySet<string>): Promise<void> {
-    const [state, candidates] = await Promise.all([this.#deps.maintenance.read(), this.#readQueues(queues)]);
+    const [state, candidates] = await Promise.all([this.#deps.maintenance.read(), this.#candidates.read(queues)]);
     const taken = new Set<string>();
     if (state === null) {
       await Promise.all(round.map((waiter) => this.#serve(waiter, assignCandidates(waiter, candidates, taken))));
@@ -173,31 +193,15 @@ export class ClaimDispatcher {
       for (const waiter of round) waiter.finish(problem);
     }
     // Keep checking a queue until it is seen empty: it may have more tasks beyond its head, and a claim may have failed.
-    for (const [queue, keys] of candidates) {
-      const remaining = keys.filter((key) => !taken.has(queueOrder(key))).length;
+    for (const [queue, head] of candidates) {
+      const remaining = head.filter(({ id }) => !taken.has(id)).length;
       this.#waiters.wakeFirst(queue, Math.max(remaining, 1));
     }
   }
 
-  /** Returns the first keys of each non-empty queue. */
-  async #readQueues(queues: ReadonlySet<string>): Promise<Map<string, readonly string[]>> {
-    const candidates = new Map<string, readonly string[]>();
-    await Promise.all(
-      [...queues].map(async (prefix) => {
-        const { entries } = await this.#deps.store.range({ prefix, limit: tasksPerRound, keysOnly: true });
-        if (entries.length > 0)
-          candidates.set(
-            prefix,
-            entries.map((entry) => entry.key),
-          );
-      }),
-    );
-    return candidates;
-  }
-
-  async #serve(waiter: Waiter, keys: readonly string[]): Promise<void> {
+  async #serve(waiter: Waiter, candidates: readonly Candidate[]): Promise<void> {
     // Await every claim even if one fails, because the tasks that were won must reach the worker.
-    const attempts = await Promise.allSettled(keys.map((key) => this.#claim(waiter, key)));
+    const attempts = await Promise.allSettled(candidates.map((candidate) => this.#claim(waiter, candidate)));
     const failure = attempts.find((result) => result.status === "rejected");
     if (failure === undefined)
       this.#settle(
@@ -207,19 +211,22 @@ export class ClaimDispatcher {
     else waiter.finish(failure.reason);
   }
 
-  async #claim(waiter: Waiter, key: string): Promise<ClaimResult> {
+  async #claim(waiter: Waiter, { id, gate }: Candidate): Promise<ClaimResult> {
     const { reader, writer, metrics, settings, now } = this.#deps;
-    const { workerId } = waiter.request;
-    const located = await reader.find(getTaskIdFromKey(key), followUpRead);
-    if (located === null) return "lost";
-    const deadlineTransition = passDeadline(located, now());
-    if (deadlineTransition !== null) {
-      const outcome = await writer.write(located, deadlineTransition, { actor: "coordinator" });
+    const { workerId, lease } = waiter.request;
+    const located = await reader.find(id, followUpRead);
+    if (located?.task.type !== gate.type || located.task.status !== "pending") return "lost";
+    const removal =
+      passDeadline(located, now()) ??
+      (gate.policy.queue?.redrive && (await this.#toDeadLetter(located, gate.policy.queue.redrive)));
+    if (removal) {
+      const outcome = await writer.write(located, removal, { actor: "coordinator" });
       return outcome.committed ? "cleared" : "lost";
     }
-    const transition = claim(located, workerId, settings().heartbeatTimeout, now());
+    const transition = claim(located, workerId, lease ?? settings().heartbeatTimeout, now(), lease !== undefined);
     if (transition === null) return "lost";
-    const outcome = await writer.write(located, transition, { actor: workerId, guards: [notInMaintenance] });
+    const guards = [notInMaintenance, ...gate.guards];
+    const outcome = await writer.write(located, transition, { actor: workerId, guards, shared: gate.shared });
     if (!outcome.committed) {
       metrics.conflict();
       return "lost";
@@ -227,6 +234,15 @@ export class ClaimDispatcher {
     if (this.#waiters.all.has(waiter)) waiter.claimed.push(outcome.located);
     else await this.#releaseClaim(outcome.located, workerId);
     return "won";
+  }
+
+  /** Returns null if the task has attempts left, or if the dead-letter queue has been deleted. */
+  async #toDeadLetter(located: LocatedTask, { type, maxAttempts }: RedrivePolicy): Promise<Transition | null> {
+    const { task } = located;
+    if (task.attempts - (task.deadLetter?.attempts ?? 0) < maxAttempts) return null;
+    const { policies, now } = this.#deps;
+    const { queue } = (await policies.read(type, followUpRead)).policy;
+    return queue === undefined ? null : deadLetter(located, type, task.submittedAt + queue.retention, now());
   }
 
   /** Releases a claim whose client disconnected during the commit. */
@@ -249,7 +265,7 @@ export class ClaimDispatcher {
   }
 }
 
-/** `cleared`: the task was past its deadline and has been marked as failed. */
+/** `cleared`: the task has failed at its deadline, or was moved to a dead-letter queue. */
 type ClaimResult = "won" | "lost" | "cleared";
 
 function createContentionError(): ApiProblem {
@@ -270,15 +286,15 @@ function getQueuePrefixes({ types }: ClaimRequest): string[] {
 /** Picks the best tasks for a request from those not yet assigned in this round. */
 function assignCandidates(
   waiter: Waiter,
-  candidates: ReadonlyMap<string, readonly string[]>,
+  candidates: ReadonlyMap<string, readonly Candidate[]>,
   taken: Set<string>,
-): string[] {
+): Candidate[] {
   const wanted = Math.min(tasksPerRound, waiter.request.limit - waiter.claimed.length);
   const free = waiter.queues
     .flatMap((queue) => candidates.get(queue) ?? [])
-    .filter((key) => !taken.has(queueOrder(key)))
-    .sort((a, b) => (queueOrder(a) < queueOrder(b) ? -1 : 1))
+    .filter(({ id }) => !taken.has(id))
+    .sort((a, b) => (a.order < b.order ? -1 : 1))
     .slice(0, wanted);
-  for (const key of free) taken.add(queueOrder(key));
+  for (const { id } of free) taken.add(id);
   return free;
 }

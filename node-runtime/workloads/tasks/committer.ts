@@ -29,11 +29,19 @@ export interface Guard {
 
 export type ChangeOperation = KeyChange | Extract<Operation, { operation: "deleteRange" }>;
 
+/** A key that several changes write together. Its value depends on how many of them share the transaction. */
+export interface SharedWrite {
+  readonly key: string;
+  readonly encode: (changes: number) => string;
+}
+
 /** A set of writes that must be applied atomically. */
 export interface Change {
   readonly guards: readonly Guard[];
   readonly operations: readonly ChangeOperation[];
   readonly records: readonly LogRecord[];
+  /** The change must guard this key. */
+  readonly shared?: SharedWrite | undefined;
   /** An additional change to this node's ledger. Must be idempotent. */
   readonly updateLedger?: (ledger: Ledger) => Ledger;
 }
@@ -238,6 +246,7 @@ export function selectBatch<Item extends { readonly change: Change }>(
   const batch: Item[] = [];
   const changed = new Set<string>();
   const guards = new Set<string>();
+  const shared = new Set<string>();
   const capacity = limits.maximumOperations - ledgerOperationCount;
   let operations = 0;
   let bytes = 0;
@@ -245,14 +254,21 @@ export function selectBatch<Item extends { readonly change: Change }>(
     const { change } = item;
     const added = change.guards.filter((guard) => !guards.has(guardName(guard))).length;
     const size = estimateSize(change);
+    const writes = change.operations.length + (change.shared === undefined || shared.has(change.shared.key) ? 0 : 1);
     const fits =
-      operations + change.operations.length <= capacity &&
+      operations + writes <= capacity &&
       guards.size + added <= capacity &&
       bytes + size <= limits.maximumTransactionBytes / 2;
     if (batch.length > 0 && !fits) break;
-    if (touchesAny(change, changed)) continue;
+    if (
+      change.guards.some((guard) => changed.has(guard.key)) ||
+      writesAny(change, changed) ||
+      writesAny(change, shared)
+    )
+      continue;
     batch.push(item);
-    operations += change.operations.length;
+    operations += writes;
+    if (change.shared !== undefined) shared.add(change.shared.key);
     bytes += size;
     for (const guard of change.guards) guards.add(guardName(guard));
     for (const operation of change.operations) if ("key" in operation) changed.add(operation.key);
@@ -284,7 +300,7 @@ function batchTransaction(
       operator: "=",
       value: revision,
     })),
-    then: [...changes.flatMap((change) => change.operations), ...ledgerOperations],
+    then: [...changes.flatMap((change) => change.operations), ...encodeSharedWrites(changes), ...ledgerOperations],
     else: [...keys].map((key) => ({ operation: "get", key })),
   };
 }
@@ -297,11 +313,15 @@ function failedGuards(guards: readonly Guard[], entries: ReadonlyMap<string, Ent
   );
 }
 
-function touchesAny(change: Change, changed: ReadonlySet<string>): boolean {
-  return (
-    change.guards.some((guard) => changed.has(guard.key)) ||
-    change.operations.some((operation) => "key" in operation && changed.has(operation.key))
-  );
+function writesAny(change: Change, keys: ReadonlySet<string>): boolean {
+  return keys.size > 0 && change.operations.some((operation) => "key" in operation && keys.has(operation.key));
+}
+
+function encodeSharedWrites(changes: readonly Change[]): Operation[] {
+  const writes = changes.flatMap(({ shared }) => shared ?? []);
+  return [...Map.groupBy(writes, (write) => write)].map(([{ key, encode }, { length }]) => {
+    return { operation: "put", key, value: encode(length) };
+  });
 }
 
 function guardName(guard: Guard): string {

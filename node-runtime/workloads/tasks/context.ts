@@ -7,8 +7,13 @@ import type { TaskMetrics } from "./metrics.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
+import type { TypeCounts } from "./types/type-counts.ts";
+import type { TypePolicies } from "./types/type-policies.ts";
 
-export type NodeServices = Pick<WorkloadContext, "nodeId" | "store" | "log" | "now" | "outOfStep" | "term">;
+export type NodeServices = Pick<
+  WorkloadContext,
+  "nodeId" | "store" | "localStore" | "log" | "now" | "outOfStep" | "term" | "cluster" | "permits"
+>;
 
 export interface TaskContext extends NodeServices {
   settings: () => TaskSettings;
@@ -18,4 +23,6 @@ export interface TaskContext extends NodeServices {
   writer: TransitionWriter;
   ledgers: LedgerReader;
   maintenance: MaintenanceMode;
+  policies: TypePolicies;
+  counts: TypeCounts;
 }

@@ -2,22 +2,32 @@
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { TaskComponents } from "./index.ts";
 import type { TaskContext } from "./context.ts";
-import { dueEnd, duePrefix } from "./layout.ts";
-import { keptRecords } from "./ledger.ts";
+import { dueEnd, duePrefix, type LocatedTask } from "./layout.ts";
+import { emptyLedger, keptRecords } from "./ledger.ts";
 import { claimBody, formatTime } from "./task.ts";
 
+/** Returns how long the oldest pending task has waited, or null if there is none. */
+export async function getPendingSeconds({ reader, now }: TaskContext, type?: string): Promise<number | null> {
+  const oldest = await reader.oldestPending(type);
+  return oldest === null ? null : Math.max(0, now() - oldest.task.queuedAt) / 1000;
+}
+
 /** Returns cluster-wide counts for the API, the status page and the health checks. */
-export async function statsBody({ ledgers, reader, settings, now }: TaskContext): Promise<Record<string, unknown>> {
-  const [{ counts, totals, log }, oldest] = await Promise.all([ledgers.sum(), reader.oldestPending()]);
-  const { maxQueued, retention } = settings();
+export async function statsBody(deps: TaskContext, type?: string): Promise<Record<string, unknown>> {
+  const [{ counts: all, totals, log }, pendingSeconds] = await Promise.all([
+    deps.ledgers.sum(),
+    getPendingSeconds(deps, type),
+  ]);
+  const counts = type === undefined ? all : ((await deps.counts.current()).get(type) ?? emptyLedger.counts);
+  const { maxQueued, retention } = deps.settings();
   return {
-    counts,
+    counts: { ...counts },
     total: Object.values(counts).reduce((sum, count) => sum + count, 0),
     totals,
     queue: {
       depth: counts.pending + counts.scheduled,
       limit: maxQueued,
-      oldest_pending_seconds: oldest === null ? null : Math.max(0, now() - oldest.task.queuedAt) / 1000,
+      oldest_pending_seconds: pendingSeconds,
     },
     operations_log: { entries: keptRecords(log), limit: retention.maxOperations },
   };
@@ -28,6 +38,8 @@ const queueWarningRatio = 0.9;
 
 /** A task that stays unclaimed this long deserves attention. */
 const pendingWarningMilliseconds = 3_600_000;
+
+const maxTypesChecked = 100;
 
 /** Sweep intervals after which an expired claim that the sweep has not ended counts as overdue. */
 const overdueSweepIntervals = 5;
@@ -55,9 +67,19 @@ async function checkQueue({ ledgers, settings }: TaskComponents): Promise<Health
   return { name: "task_queue", status: "degraded", reason, details };
 }
 
-async function checkAge({ reader, now }: TaskComponents): Promise<HealthCheck> {
-  const oldest = await reader.oldestPending();
-  const age = oldest === null ? 0 : Math.max(0, now() - oldest.task.queuedAt);
+/** Ignores paused types and dead-letter queues. If it must look past them, it checks a limited number of types. */
+async function findOldestClaimable({ reader, policies, counts }: TaskComponents): Promise<LocatedTask | null> {
+  const [oldest, held] = await Promise.all([reader.oldestPending(), policies.held()]);
+  if (oldest === null || !held.has(oldest.task.type)) return oldest;
+  if (!counts.isComplete) return null;
+  const types = [...(await counts.current())].filter(([type, { pending }]) => pending > 0 && !held.has(type));
+  const found = await Promise.all(types.slice(0, maxTypesChecked).map(([type]) => reader.oldestPending(type)));
+  return found.filter((located) => located !== null).sort((a, b) => a.task.queuedAt - b.task.queuedAt)[0] ?? null;
+}
+
+async function checkAge(deps: TaskComponents): Promise<HealthCheck> {
+  const oldest = await findOldestClaimable(deps);
+  const age = oldest === null ? 0 : Math.max(0, deps.now() - oldest.task.queuedAt);
   const details = { oldest_pending_seconds: oldest === null ? null : age / 1000 };
   if (oldest === null || age < pendingWarningMilliseconds) return { name: "task_age", status: "healthy", details };
   const reason = `task ${oldest.task.id} of type ${oldest.task.type} has waited ${Math.round(age / 1000)} s for a worker`;
@@ -78,11 +100,12 @@ async function checkClaims({ store, settings, now }: TaskComponents): Promise<He
   return { name: "task_claims", status: "degraded", reason, details };
 }
 
-function checkSweep({ sweeper }: TaskComponents): HealthCheck {
+function checkSweep({ sweeper, scheduler }: TaskComponents): HealthCheck {
   const { lastSweep, lastError } = sweeper.status();
   const details = { last_sweep: formatTime(lastSweep) };
-  if (lastError === null) return { name: "task_sweep", status: "healthy", details };
-  return { name: "task_sweep", status: "degraded", reason: `the latest sweep failed: ${lastError}`, details };
+  const reason = lastError === null ? scheduler.lastError : `the latest sweep failed: ${lastError}`;
+  if (reason === null) return { name: "task_sweep", status: "healthy", details };
+  return { name: "task_sweep", status: "degraded", reason, details };
 }
 
 /** Returns the running tasks and this node's in-progress work. */

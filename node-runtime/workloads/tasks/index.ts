@@ -1,6 +1,5 @@
 /** The `tasks` workload of system coordinator: tasks that workers claim, run and complete. */
 import type { FastifyInstance } from "fastify";
-import type { Loop } from "../../common/loop.ts";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import type { NodeServices, TaskContext } from "./context.ts";
@@ -14,7 +13,15 @@ import { MaintenanceMode } from "./maintenance.ts";
 import { registerGauges, TaskMetrics } from "./metrics.ts";
 import { operationRoutes } from "./operation-routes.ts";
 import { enforceAllowedTypes } from "./allowed-types.ts";
-import { watchQueue } from "./queue-watch.ts";
+import { bulkRoutes } from "./bulk-routes.ts";
+import { scheduleRoutes } from "./schedules/schedule-routes.ts";
+import { ScheduleStore } from "./schedules/schedule-store.ts";
+import { Scheduler } from "./schedules/scheduler.ts";
+import { rewriteSqsUrl, sqsRoutes } from "./sqs/routes.ts";
+import { Submitter } from "./submitter.ts";
+import { TypeCounts } from "./types/type-counts.ts";
+import { formatVersion, TypePolicies } from "./types/type-policies.ts";
+import { typeRoutes } from "./types/type-routes.ts";
 import { taskSettings } from "./settings.ts";
 import { Sweeper } from "./sweeper.ts";
 import { TaskReader } from "./task-reader.ts";
@@ -47,21 +54,28 @@ function createComponents(node: NodeContext) {
     writer: new TransitionWriter({ committer, metrics, now, onCommit }),
     ledgers: new LedgerReader({ store, committer, nodeId, now }),
     maintenance: new MaintenanceMode(store, committer, now),
+    policies: new TypePolicies({ ...node, committer }),
+    counts: new TypeCounts(node),
   };
   const trimmer = new LogTrimmer(context);
   const uptime = new UptimeTracker(context);
   const sweeper = new Sweeper({ ...context, trimmer, uptime });
   const dispatcher = new ClaimDispatcher(context);
-  const service = new TaskService(context);
+  context.counts.on("queued", (types) => {
+    dispatcher.wake(types);
+  });
+  const submitter = new Submitter(context);
+  const service = new TaskService({ ...context, submitter });
+  const schedules = new ScheduleStore(context);
+  const scheduler = new Scheduler({ ...context, schedules, submitter });
   const operations = new OperationsLog(store, context.ledgers);
-  return { ...context, trimmer, uptime, sweeper, dispatcher, service, operations };
+  return { ...context, trimmer, uptime, sweeper, dispatcher, submitter, service, schedules, scheduler, operations };
 }
 
 export function createTasksWorkload(node: NodeContext): TasksWorkload {
   const components = createComponents(node);
-  const { committer, reader, dispatcher, sweeper, uptime } = components;
+  const { committer, reader, dispatcher, sweeper, uptime, counts, scheduler } = components;
   registerGauges(node.metrics, components);
-  let queueWatch: Loop | undefined;
   return {
     ...components,
     name: "tasks",
@@ -69,12 +83,14 @@ export function createTasksWorkload(node: NodeContext): TasksWorkload {
     quotaPrefixes: [taskPrefix],
     start: async () => {
       await committer.open();
-      queueWatch ??= watchQueue(components);
+      counts.start();
       uptime.start();
       sweeper.start();
+      scheduler.start();
     },
     stop: async () => {
-      await Promise.all([queueWatch?.close(), sweeper.stop(), uptime.stop(), dispatcher.stop()]);
+      await Promise.all([scheduler.stop(), sweeper.stop(), uptime.stop(), dispatcher.stop()]);
+      await counts.stop();
       await committer.drained();
     },
     routes: (app: FastifyInstance) => {
@@ -84,12 +100,18 @@ export function createTasksWorkload(node: NodeContext): TasksWorkload {
         done();
       });
       enforceAllowedTypes(app, reader);
+      sqsRoutes(app, components);
       for (const base of ["/api", "/api/v1"]) {
         taskRoutes(app, `${base}/tasks`, components);
         workerRoutes(app, `${base}/tasks`, components);
+        bulkRoutes(app, `${base}/tasks`, components);
+        typeRoutes(app, `${base}/task-types`, components);
+        scheduleRoutes(app, `${base}/schedules`, components);
         operationRoutes(app, base, components);
       }
     },
+    rewriteUrl: rewriteSqsUrl,
+    formatVersion: () => formatVersion,
     health: () => checkTasks(components),
     activity: () => describeActivity(components),
   };

@@ -24,6 +24,9 @@ import {
 // | `ledger/<node>` | counts, totals and log position of what this node has done |
 // | `log/<node>/<base>-<index>` | records of one transaction of the operations log |
 // | `maintenance` | who turned it on and when; absent: off |
+// | `policy/<type>` | the settings of a type |
+// | `gate/<type>` | the rate limit window of a type; each claim of a type that has a limit writes it |
+// | `schedule/<type>/<name>` | a cron schedule and the slots that it has fired |
 
 const root = "tasks/";
 
@@ -37,6 +40,17 @@ export const claimPrefix = `${root}claim/`;
 export const queuePrefix = `${root}queue/all/`;
 export const ledgerPrefix = `${root}ledger/`;
 export const maintenanceKey = `${root}maintenance`;
+export const policyPrefix = `${root}policy/`;
+export const gatePrefix = `${root}gate/`;
+export const schedulePrefix = `${root}schedule/`;
+
+/** Contains one index key of every task, the ledgers and the policies, but no payloads. */
+export const indexInterval = { start: `${root}due/`, end: getPrefixEnd(queuePrefix) };
+
+/** Returns the exclusive upper bound of a prefix that ends with a slash. */
+export function getPrefixEnd(prefix: string): string {
+  return `${prefix.slice(0, -1)}0`;
+}
 
 export function taskKey(id: string): string {
   return taskPrefix + id;
@@ -142,25 +156,29 @@ function readError(value: string): TaskError {
   return { ...(JSON.parse(rest) as TaskError), details: texts.details ?? jsonNull };
 }
 
-function putTask(task: Task): KeyChange {
+export function encodeTask(task: Task): string {
   const fields = { ...task, payload: undefined, result: undefined, error: undefined };
-  const value = buildJsonObject(fields, { payload: task.payload, result: task.result, error: errorJson(task.error) });
-  return { operation: "put", key: taskKey(task.id), value };
+  return buildJsonObject(fields, { payload: task.payload, result: task.result, error: errorJson(task.error) });
 }
 
 export function putClaim(id: string, claim: Claim): KeyChange {
   return { operation: "put", key: claimKey(id), value: JSON.stringify(storedClaim(claim)) };
 }
 
-/** Returns all writes for a task's change of state. Null means that the task does not exist. */
-export function stateChanges(before: TaskState | null, after: TaskState | null): KeyChange[] {
+export function indexChanges(before: TaskState | null, after: TaskState | null): KeyChange[] {
   const old = before === null ? new Map<string, string>() : indexEntries(before);
   const wanted = after === null ? new Map<string, string>() : indexEntries(after);
   const changes: KeyChange[] = [];
   for (const key of old.keys()) if (!wanted.has(key)) changes.push({ operation: "delete", key });
-  for (const [key, value] of wanted) if (!old.has(key)) changes.push({ operation: "put", key, value });
+  for (const [key, value] of wanted) if (old.get(key) !== value) changes.push({ operation: "put", key, value });
+  return changes;
+}
+
+/** Returns all writes for a task's change of state. Null means that the task does not exist. */
+export function stateChanges(before: TaskState | null, after: TaskState | null): KeyChange[] {
+  const changes = indexChanges(before, after);
   if (after !== null) {
-    changes.push(putTask(after.task));
+    changes.push({ operation: "put", key: taskKey(after.task.id), value: encodeTask(after.task) });
     if (after.claim !== null) changes.push(putClaim(after.task.id, after.claim));
   } else if (before !== null) changes.push({ operation: "delete", key: taskKey(before.task.id) });
   if (before !== null && before.claim !== null && (after === null || after.claim === null)) {

@@ -4,12 +4,12 @@
  * survives restarts and applies to every node. Submissions and claims compare that key in their transactions, so none
  * commits after `enable` has responded.
  */
-import { ApiProblem } from "../../http/problem.ts";
+import type { ApiProblem } from "../../http/problem.ts";
 import type { Entry, Store } from "../../store/store.ts";
 import type { Committer, Guard } from "./committer.ts";
 import { maintenanceKey } from "./layout.ts";
 import type { LogRecord } from "./ledger.ts";
-import { taskProblem } from "./problems.ts";
+import { retryOnConflict, taskProblem } from "./problems.ts";
 
 export interface MaintenanceState {
   readonly since: number;
@@ -19,9 +19,6 @@ export interface MaintenanceState {
 
 /** A guard that passes while maintenance mode is off. */
 export const notInMaintenance: Guard = { key: maintenanceKey, target: "createRevision", revision: 0 };
-
-/** Attempts before a change that keeps conflicting with other writers fails. */
-const maxAttempts = 4;
 
 export class MaintenanceMode {
   readonly #store: Store;
@@ -48,12 +45,12 @@ export class MaintenanceMode {
     return this.#change(actor, reason, () => null);
   }
 
-  async #change(
+  #change(
     actor: string,
     reason: string | null,
     decide: (current: MaintenanceState | null, at: number) => MaintenanceState | null,
   ): Promise<MaintenanceState | null> {
-    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+    return retryOnConflict("maintenance mode", async () => {
       const entry = await this.#store.get(maintenanceKey);
       const current = decode(entry);
       const at = this.#now();
@@ -68,9 +65,8 @@ export class MaintenanceMode {
         ],
         records: [toLogRecord(next, actor, reason, at)],
       });
-      if (outcome.committed) return next;
-    }
-    throw new ApiProblem("conflict", "maintenance mode was changed concurrently; read its current state and try again");
+      return outcome.committed ? next : undefined;
+    });
   }
 }
 

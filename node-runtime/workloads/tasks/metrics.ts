@@ -1,13 +1,24 @@
 /** The metrics of the workload. */
 import { taskMetrics } from "@quorumkit/schema";
-import type { TypedCounter, TypedHistogram, Metrics } from "../../metrics/metrics.ts";
+import { type Metrics, oncePerScrape, type TypedCounter, type TypedHistogram } from "../../metrics/metrics.ts";
 import { StoreError } from "../../store/errors.ts";
+import { getPendingSeconds } from "./health.ts";
 import type { TaskComponents } from "./index.ts";
 import { keptRecords } from "./ledger.ts";
-import { taskStatuses, type TaskState } from "./task.ts";
+import { errorReasons, taskStatuses, type TaskState } from "./task.ts";
 import type { Transition } from "./transitions.ts";
+import type { StatusCounts } from "./types/type-counts.ts";
+
+/** Clients choose the types, so their number must be bounded here. */
+const maxTypeLabels = 100;
+
+/** Not a valid type. */
+const otherTypes = "(other)";
 
 export class TaskMetrics {
+  readonly #labelledTypes = new Set<string>();
+  readonly #transitions: TypedCounter<"type" | "action">;
+  readonly #missedSlots: TypedCounter<never>;
   readonly #counters: Partial<Record<Transition["action"], TypedCounter<never>>>;
   readonly #rejected: TypedCounter<"reason">;
   readonly #failed: TypedCounter<"reason">;
@@ -25,6 +36,8 @@ export class TaskMetrics {
       cancel: metrics.counter(taskMetrics.cancelled),
       retry: metrics.counter(taskMetrics.retried),
     };
+    this.#transitions = metrics.counter(taskMetrics.transitions);
+    this.#missedSlots = metrics.counter(taskMetrics.missedSlots);
     this.#rejected = metrics.counter(taskMetrics.rejected);
     this.#failed = metrics.counter(taskMetrics.failed);
     this.#conflicts = metrics.counter(taskMetrics.claimConflicts);
@@ -32,15 +45,17 @@ export class TaskMetrics {
     this.#runSeconds = metrics.histogram(taskMetrics.runSeconds);
     // Initialize the series so that rate() sees their first increase.
     for (const reason of ["maintenance", "queue-full"]) this.#rejected.inc({ reason }, 0);
-    for (const reason of ["error", "claim-expired", "deadline-exceeded"]) this.#failed.inc({ reason }, 0);
+    for (const reason of [...errorReasons, "dead-letter"]) this.#failed.inc({ reason }, 0);
     for (const outcome of ["complete", "fail", "release", "expire", "cancel"]) this.#runSeconds.zero({ outcome });
   }
 
   /** Counts a transition that this node has committed. */
   observe(before: TaskState | null, { action, after }: Transition, now: number): void {
     this.#counters[action]?.inc();
+    this.#transitions.inc({ type: this.#getTypeLabel((before ?? after).task.type), action });
+    if (action === "dead-letter") this.#failed.inc({ reason: action });
+    else if (after.task.status === "failed") this.#failed.inc({ reason: after.task.error?.reason ?? "error" });
     if (action === "claim") this.#queueSeconds.observe(Math.max(0, now - after.task.queuedAt) / 1000);
-    if (after.task.status === "failed") this.#failed.inc({ reason: after.task.error?.reason ?? "error" });
     if (before !== null && before.claim !== null && after.claim === null) {
       this.#runSeconds.observe({ outcome: action }, Math.max(0, now - before.claim.claimedAt) / 1000);
     }
@@ -53,10 +68,21 @@ export class TaskMetrics {
   conflict(): void {
     this.#conflicts.inc();
   }
+
+  missSlots(): void {
+    this.#missedSlots.inc();
+  }
+
+  #getTypeLabel(type: string): string {
+    if (this.#labelledTypes.size < maxTypeLabels) this.#labelledTypes.add(type);
+    return this.#labelledTypes.has(type) ? type : otherTypes;
+  }
 }
 
 /** Registers the gauges. While the store is down, they keep their last values and the other metrics are still served. */
-export function registerGauges(metrics: Metrics, { ledgers, maintenance, dispatcher, settings }: TaskComponents): void {
+export function registerGauges(metrics: Metrics, deps: TaskComponents): void {
+  const { ledgers, maintenance, dispatcher, settings } = deps;
+  registerTypeGauges(metrics, deps);
   metrics.gauge(taskMetrics.tasks, (gauge) =>
     ignoreStoreErrors(async () => {
       const { counts } = await ledgers.sum();
@@ -79,6 +105,51 @@ export function registerGauges(metrics: Metrics, { ledgers, maintenance, dispatc
   metrics.gauge(taskMetrics.claimsWaiting, (gauge) => {
     gauge.set(dispatcher.waiting);
   });
+}
+
+function registerTypeGauges(metrics: Metrics, deps: TaskComponents): void {
+  // All nodes label the same types, so that queries can take the maximum over the nodes.
+  const readTypes = oncePerScrape(async () => {
+    const unfinished = ({ pending, running, scheduled }: StatusCounts): number => pending + running + scheduled;
+    return [...(await deps.counts.current())].sort(
+      ([a, left], [b, right]) => unfinished(right) - unfinished(left) || (a < b ? -1 : 1),
+    );
+  });
+  const collect = (read: (types: [string, StatusCounts][]) => void | Promise<void>): Promise<void> =>
+    ignoreStoreErrors(async () => {
+      // A scrape must not wait for the scan after a start.
+      if (deps.counts.isComplete) await read(await readTypes());
+    });
+  metrics.gauge(taskMetrics.byType, (gauge) =>
+    collect((types) => {
+      gauge.reset();
+      const rest = types.slice(maxTypeLabels);
+      for (const status of taskStatuses) {
+        for (const [type, counts] of types.slice(0, maxTypeLabels)) gauge.set({ type, status }, counts[status]);
+        if (rest.length > 0)
+          gauge.set(
+            { type: otherTypes, status },
+            rest.reduce((sum, [, counts]) => sum + counts[status], 0),
+          );
+      }
+    }),
+  );
+  metrics.gauge(taskMetrics.oldestPending, (gauge) =>
+    collect(async (types) => {
+      const labelled = types.slice(0, maxTypeLabels);
+      const ages = await Promise.all(
+        labelled.map(async ([type, { pending }]) => (pending === 0 ? 0 : getPendingSeconds(deps, type))),
+      );
+      gauge.reset();
+      for (const [index, [type]] of labelled.entries()) gauge.set({ type }, ages[index] ?? 0);
+    }),
+  );
+  metrics.gauge(taskMetrics.held, (gauge) =>
+    collect(async (types) => {
+      const held = await deps.policies.held();
+      gauge.set(types.reduce((sum, [type, { pending }]) => sum + (held.has(type) ? pending : 0), 0));
+    }),
+  );
 }
 
 async function ignoreStoreErrors(read: () => Promise<void>): Promise<void> {

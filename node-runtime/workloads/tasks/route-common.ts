@@ -2,7 +2,7 @@
 import type { FastifyRequest } from "fastify";
 import * as z from "zod";
 import type { JsonText } from "../../common/json-text.ts";
-import { identifierPattern, taskStatuses } from "./task.ts";
+import { errorReasons, identifierPattern, taskStatuses } from "./task.ts";
 
 /** Identifies the caller for the operations log: by name, or by address if unauthenticated. */
 export function getActor({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">): string {
@@ -14,9 +14,18 @@ export const json = z.custom<JsonText>(() => true).meta({ description: "Any JSON
 
 export const time = z.iso.datetime({ offset: true });
 
+export const delaySeconds = z.number().min(0).max(315_360_000);
+
+export function toMilliseconds(seconds: number | undefined): number | undefined {
+  return seconds === undefined ? undefined : Math.round(seconds * 1000);
+}
+
 export const typeName = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,62}$/, "must be 1 to 63 letters, digits, dots, colons, hyphens and underscores")
+  .regex(
+    /^[A-Za-z0-9_-][A-Za-z0-9._:-]{0,79}$/,
+    "must be 1 to 80 letters, digits, dots, colons, hyphens and underscores",
+  )
   .describe("The kind of work, for example `build`. Workers can claim tasks by type");
 
 export const taskParams = z.object({
@@ -30,6 +39,17 @@ export const pageQuery = z.strictObject({
 });
 
 export type PageQuery = z.output<typeof pageQuery>;
+
+export const namePageQuery = pageQuery.omit({ order: true });
+
+/** @param names in ascending order; the cursor is the last name of the previous page */
+export function takePage(
+  names: readonly string[],
+  { limit, cursor = "" }: z.output<typeof namePageQuery>,
+): { page: string[]; nextCursor: string | null } {
+  const rest = names.filter((name) => name > cursor);
+  return { page: rest.slice(0, limit), nextCursor: rest.length > limit ? (rest[limit - 1] ?? null) : null };
+}
 
 export const reason = z.string().max(1_000).describe("A human-readable reason");
 
@@ -50,6 +70,7 @@ export const listedTask = z.object({
   priority: z.int(),
   labels: z.record(z.string(), z.string()),
   idempotency_key: z.string().nullable(),
+  dead_letter_source: z.string().nullable().describe("The type from which a redrive policy has moved the task"),
   submitted_at: time,
   deadline: time.nullable(),
   timeout_seconds: z.number().nullable(),
@@ -59,9 +80,7 @@ export const listedTask = z.object({
   started_at: time.nullable().describe("When the latest attempt started"),
   finished_at: time.nullable(),
   claim: claimResponse.nullable(),
-  error: z
-    .object({ reason: z.enum(["error", "claim-expired", "deadline-exceeded"]), message: z.string(), details: json })
-    .nullable(),
+  error: z.object({ reason: z.enum(errorReasons), message: z.string(), details: json }).nullable(),
 });
 
 export const taskResponse = listedTask.extend({ payload: json, result: json }).describe("A task");

@@ -15,7 +15,7 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     ...tasks,
     heartbeatTimeout: parseDuration(tasks.heartbeatTimeout),
     sweepInterval: parseDuration(tasks.sweepInterval),
-    /** Measured from submission. Null for no deadline. */
+    /** Measured from the task's start time. Null for no deadline. */
     defaultDeadline: tasks.defaultDeadline === undefined ? null : parseDuration(tasks.defaultDeadline),
     maxPayloadBytes: parseSize(tasks.maxPayloadSize),
     maxResultBytes: parseSize(tasks.maxResultSize),
@@ -25,6 +25,11 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
     hasStandbys: config.multiRegion?.mode === "standby",
     retry: { ...retry, delay: parseDuration(retry.delay), maxDelay: parseDuration(retry.maxDelay) },
-    retention: { ...retention, finishedTasks: parseDuration(retention.finishedTasks) },
+    retention: {
+      ...retention,
+      finishedTasks: parseDuration(retention.finishedTasks),
+      failedTasks: parseDuration(retention.failedTasks ?? retention.finishedTasks),
+      maxFailedTasks: retention.maxFailedTasks ?? retention.maxFinishedTasks,
+    },
   };
 }

@@ -5,7 +5,6 @@
  */
 import type { TaskContext } from "./context.ts";
 import {
-  claimKey,
   dueEnd,
   type DueKind,
   dueKinds,
@@ -13,13 +12,12 @@ import {
   getTaskIdFromKey,
   indexEntries,
   type LocatedTask,
-  putClaim,
-  stateChanges,
   parseDueKeyTime,
 } from "./layout.ts";
 import type { Ledger } from "./ledger.ts";
 import { excessRecords, type LogTrimmer } from "./operations-log.ts";
-import { type Claim, finalStatuses, isFinal } from "./task.ts";
+import type { TaskSettings } from "./settings.ts";
+import { type FinalStatus, isFinal } from "./task.ts";
 import { fence } from "./transition-writer.ts";
 import { due, expire, extendClaim, passDeadline, type Transition } from "./transitions.ts";
 import type { UptimeTracker } from "./uptime.ts";
@@ -80,7 +78,7 @@ export class Sweeper {
     // If this clock is the correct one, a claim merely expires late. Expiring it early would lose its work.
     if (outOfStep()) return;
     await this.#repeat(() => this.#processDue());
-    await this.#repeat(() => this.#removeExcess());
+    for (const group of getRetentionGroups(settings())) await this.#repeat(() => this.#removeExcess(group));
     await this.#repeat(() => trimmer.trim(settings().retention.maxOperations));
   }
 
@@ -127,14 +125,11 @@ export class Sweeper {
     const { ledgers, settings, now } = this.#deps;
     const [due, ledger] = await Promise.all([this.#nextDue(), ledgers.sum()]);
     const exceedsLimits =
-      this.#countExcessTasks(ledger) > 0 || excessRecords(ledger, settings().retention.maxOperations) > 0;
+      getRetentionGroups(settings()).some((group) => countExcessTasks(ledger, group) > 0) ||
+      excessRecords(ledger, settings().retention.maxOperations) > 0;
     if (due > now() && !exceedsLimits) return due;
     await this.sweep();
     return this.#nextDue();
-  }
-
-  #countExcessTasks({ counts }: Ledger): number {
-    return counts.completed + counts.failed + counts.cancelled - this.#deps.settings().retention.maxFinishedTasks;
   }
 
   /**
@@ -172,7 +167,8 @@ export class Sweeper {
 
   /** Returns how long after the time in its key an item is due. */
   #getDueDelay(kind: DueKind): number {
-    return isFinal(kind) ? this.#deps.settings().retention.finishedTasks : 0;
+    const { failedTasks, finishedTasks } = this.#deps.settings().retention;
+    return kind === "failed" ? failedTasks : isFinal(kind) ? finishedTasks : 0;
   }
 
   /** @returns whether this node processed the key */
@@ -182,11 +178,14 @@ export class Sweeper {
     if (kind === "expiry" && (located === null || !indexEntries(located).has(key)))
       return this.#removeOrphan(key, located);
     if (located === null) return false;
-    if (isFinal(kind)) return located.task.status === kind && (await writer.remove(located, "coordinator"));
+    if (isFinal(kind)) return indexEntries(located).has(key) && (await writer.remove(located, "coordinator"));
     const now = this.#deps.now();
     if (kind === "expiry" && located.claim !== null) {
-      const claim = extendClaim(located.task, located.claim, now + uptime.remainingGrace(located.claim.heartbeatAt));
-      if (claim.expiresAt > now) return this.#rescheduleExpiryCheck(located, claim);
+      const { heartbeatAt, lease } = located.claim;
+      const claim = extendClaim(located.task, located.claim, now + uptime.remainingGrace(heartbeatAt, lease));
+      // A heartbeat or an outage has extended the claim.
+      if (claim.expiresAt > now)
+        return (await writer.writeClaim(located, { ...claim, checkAt: claim.expiresAt })) !== null;
     }
     const transition = dueTransition(kind, located, now);
     if (transition === null) return false;
@@ -204,32 +203,19 @@ export class Sweeper {
     return outcome.committed;
   }
 
-  /** Stores a claim that a heartbeat or an outage has extended, and schedules the next check for its new expiry. */
-  async #rescheduleExpiryCheck(located: LocatedTask, claim: Claim): Promise<boolean> {
-    const { task } = located;
-    const moved = { ...claim, checkAt: claim.expiresAt };
-    const index = stateChanges(located, { task, claim: moved }).filter(({ key }) => key.includes("/due/"));
-    const outcome = await this.#deps.committer.commit({
-      guards: [{ key: claimKey(task.id), target: "modRevision", revision: located.claimRevision }],
-      operations: [...index, putClaim(task.id, moved)],
-      records: [],
-    });
-    return outcome.committed;
-  }
-
   /**
-   * Removes a batch of the oldest finished tasks above the limit.
+   * Removes a batch of the oldest finished tasks above the limit of their group.
    * @returns whether some were removed and more remain
    */
-  async #removeExcess(): Promise<boolean> {
+  async #removeExcess(group: RetentionGroup): Promise<boolean> {
     const { ledgers, store, reader, writer } = this.#deps;
-    const excess = this.#countExcessTasks(await ledgers.sum());
+    const excess = countExcessTasks(await ledgers.sum(), group);
     if (excess <= 0) return false;
     const limit = Math.min(excess, keysPerStep);
     const oldest = await Promise.all(
-      finalStatuses.map(async (kind) => {
+      group.statuses.map(async (kind) => {
         const { entries } = await store.range({ prefix: duePrefix(kind), limit, keysOnly: true });
-        return entries.map(({ key }) => ({ time: parseDueKeyTime(kind, key), id: getTaskIdFromKey(key) }));
+        return entries.map(({ key }) => ({ key, time: parseDueKeyTime(kind, key) }));
       }),
     );
     const first = oldest
@@ -237,13 +223,30 @@ export class Sweeper {
       .sort((a, b) => a.time - b.time)
       .slice(0, limit);
     const removed = await Promise.all(
-      first.map(async ({ id }) => {
-        const located = await reader.find(id);
-        return located !== null && isFinal(located.task.status) && (await writer.remove(located, "coordinator"));
+      first.map(async ({ key }) => {
+        const located = await reader.find(getTaskIdFromKey(key));
+        return located !== null && indexEntries(located).has(key) && (await writer.remove(located, "coordinator"));
       }),
     );
     return excess > limit && removed.includes(true);
   }
+}
+
+/** Statuses that share a limit. Failed tasks have their own, so that successful ones cannot evict them. */
+interface RetentionGroup {
+  readonly statuses: readonly FinalStatus[];
+  readonly maximum: number;
+}
+
+function getRetentionGroups({ retention }: TaskSettings): RetentionGroup[] {
+  return [
+    { statuses: ["completed", "cancelled"], maximum: retention.maxFinishedTasks },
+    { statuses: ["failed"], maximum: retention.maxFailedTasks },
+  ];
+}
+
+function countExcessTasks({ counts }: Ledger, { statuses, maximum }: RetentionGroup): number {
+  return statuses.reduce((sum, status) => sum + counts[status], 0) - maximum;
 }
 
 function dueTransition(kind: "expiry" | "retry" | "deadline", located: LocatedTask, now: number): Transition | null {

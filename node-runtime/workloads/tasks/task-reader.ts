@@ -9,6 +9,7 @@ import {
   claimKey,
   claimPrefix,
   duePrefix,
+  getPrefixEnd,
   getTaskIdFromKey,
   type LocatedTask,
   queuePrefix,
@@ -17,13 +18,15 @@ import {
   taskPrefix,
   typeQueuePrefix,
 } from "./layout.ts";
-import type { TaskStatus } from "./task.ts";
+import type { Task, TaskStatus } from "./task.ts";
 
-interface TaskQuery extends PageQuery {
+export interface TaskQuery extends PageQuery {
   /** Undefined means all tasks. */
   readonly status?: TaskStatus | undefined;
   /** Empty or undefined means all types. */
   readonly types?: readonly string[];
+  /** A further condition. */
+  readonly matches?: ((task: Task) => boolean) | undefined;
 }
 
 interface TaskPage {
@@ -85,13 +88,18 @@ export class TaskReader {
     let position = query.cursor === undefined ? null : parseCursor(query.cursor, prefix);
     let scanned = 0;
     for (;;) {
-      const { entries, more } = await this.#page(prefix, position, query.order, filtered ? scanLimit : query.limit);
+      const { entries, more } = await this.#page(
+        prefix,
+        position,
+        query.order,
+        filtered || query.matches !== undefined ? scanLimit : query.limit,
+      );
       const keys = entries
         .filter((entry) => !filtered || isWanted(getIndexedType(entry, prefix)))
         .map(({ key }) => key);
       position = entries.at(-1)?.key ?? null;
       for await (const [key, located] of this.#readTasks(keys, prefix)) {
-        if (!isWanted(located.task.type)) continue;
+        if (!isWanted(located.task.type) || query.matches?.(located.task) === false) continue;
         if (query.status !== undefined && located.task.status !== query.status) continue;
         tasks.push(withoutContents(located));
         if (tasks.length === query.limit)
@@ -141,10 +149,10 @@ export class TaskReader {
   }
 
   /** Returns the earliest submitted pending task, or null. Reads one task for each priority in use. */
-  async oldestPending(): Promise<LocatedTask | null> {
+  async oldestPending(type?: string): Promise<LocatedTask | null> {
     let oldest: string | null = null;
-    let start = queuePrefix;
-    const end = getPrefixEnd(queuePrefix);
+    let start = type === undefined ? queuePrefix : typeQueuePrefix(type);
+    const end = getPrefixEnd(start);
     for (let priorities = 0; priorities < maximumPriorities; priorities += 1) {
       const options = priorities === 0 ? {} : followUpRead;
       const { entries } = await this.#store.range({ start, end, limit: 1, keysOnly: true, ...options });
@@ -196,11 +204,6 @@ function indexPrefix({ status, types: [type, ...others] = [] }: TaskQuery): stri
 /** Returns the type stored in the index, or undefined if only the task has it. */
 function getIndexedType(entry: Entry, prefix: string): string | undefined {
   return isById(prefix) ? undefined : entry.value;
-}
-
-/** Returns the exclusive upper bound of a prefix that ends with a slash. */
-function getPrefixEnd(prefix: string): string {
-  return `${prefix.slice(0, -1)}0`;
 }
 
 function formatCursor(key: string, prefix: string): string {

@@ -8,7 +8,6 @@ import { sendJson } from "../../http/send-json.ts";
 import type { TaskComponents } from "./index.ts";
 import {
   getActor,
-  json,
   listedTask,
   pageQuery,
   reason,
@@ -21,43 +20,23 @@ import {
 import { statsBody } from "./health.ts";
 import { idempotencyHeaders, withIdempotencyHeader } from "./idempotency-key.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
+import { submissionBody } from "./submission.ts";
+import { compileFilter, taskFilter } from "./task-filter.ts";
 import { actions, taskBody, taskStatuses } from "./task.ts";
 
-const submitBody = z.strictObject({
-  type: typeName,
-  payload: json.optional(),
-  priority: z
-    .int()
-    .optional()
-    .describe("Tasks with a higher priority are claimed first. tasks.priorities sets the default and the range"),
-  labels: z
-    .record(z.string().min(1).max(63), z.string().max(255, "must have at most 255 characters"), {
-      error: ({ code }) => (code === "invalid_key" ? "a label name must have 1 to 63 characters" : undefined),
-    })
-    .refine((labels) => Object.keys(labels).length <= 32, "must have at most 32 labels")
-    .optional(),
-  deadline: time.nullable().optional().describe("An unfinished task fails at this time; null means no deadline"),
-  timeout_seconds: z
-    .number()
-    .min(0.001)
-    .max(31_536_000)
-    .nullable()
-    .optional()
-    .describe("The time limit for one attempt"),
-  max_attempts: z.int().min(1).optional().describe("At most tasks.retry.max_attempts, which is the default"),
-  idempotency_key: z
-    .string()
-    .min(1)
-    .max(255)
-    .optional()
-    .describe("A repeated submission with the same key returns the same task, as long as the task is retained"),
-});
-
-export type SubmissionBody = z.output<typeof submitBody>;
+const label = z
+  .string()
+  .max(320)
+  .regex(/^[^=]+=/, "must be name=value");
 
 const listQuery = z.strictObject({
   status: z.enum(taskStatuses).optional(),
   type: typeName.optional(),
+  label: z
+    .union([label, z.array(label).max(32)])
+    .optional()
+    .describe("`name=value`. If it is repeated, a task must have all of the labels"),
+  ...taskFilter.shape,
   ...pageQuery.shape,
 });
 export const listResponse = z.object({ tasks: z.array(listedTask), next_cursor: z.string().nullable() });
@@ -93,7 +72,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         description:
           "Responds with 201 and the new task, or with 200 and the existing task if the idempotency key is known.",
         headers: idempotencyHeaders,
-        body: submitBody,
+        body: submissionBody,
         response: { 200: taskResponse, 201: taskResponse, ...problemResponses(400, 409, 413, 429, 503) },
       },
     },
@@ -113,7 +92,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         tags,
         summary: "List tasks",
         description:
-          "Omits payloads and results. Pending tasks are sorted in claim order, scheduled tasks by their next attempt, finished tasks by finish time, and all others by submission time.",
+          "Omits payloads and results. Pending tasks are sorted in claim order, scheduled tasks by their next attempt, finished tasks by finish time, and all others by submission time. With a filter, a page can be short or empty without being the last.",
         querystring: listQuery,
         response: { 200: listResponse, ...problemResponses(400, 503) },
       },
@@ -121,7 +100,15 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     async (request, reply) => {
       const { type, ...query } = request.query;
       const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
-      const { tasks, nextCursor } = await reader.list({ ...query, types });
+      const labels = [query.label ?? []].flat().map((text) => {
+        const at = text.indexOf("=");
+        return [text.slice(0, at), text.slice(at + 1)] as const;
+      });
+      const { tasks, nextCursor } = await reader.list({
+        ...query,
+        types,
+        matches: compileFilter({ ...query, labels }),
+      });
       const listed = buildJsonArray(tasks.map((located) => taskBody(located, false)));
       return sendJson(reply, buildJsonObject({ next_cursor: nextCursor }, { tasks: listed }));
     },
@@ -130,9 +117,20 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     `${base}/stats`,
     {
       config: readAccess,
-      schema: { tags, summary: "Count tasks", response: { 200: statsResponse, ...problemResponses(503) } },
+      schema: {
+        tags,
+        summary: "Count tasks",
+        querystring: z.object({
+          type: typeName.optional().describe("Counts only this type. `totals` and `operations_log` are for all types"),
+        }),
+        response: { 200: statsResponse, ...problemResponses(400, 503) },
+      },
     },
-    async (_request, reply) => sendJson(reply, await statsBody(deps)),
+    async (request, reply) => {
+      const { type } = request.query;
+      if (type !== undefined) resolveRequestedTypes(request, [type]);
+      return sendJson(reply, await statsBody(deps, type));
+    },
   );
   app.get(
     `${base}/:id`,

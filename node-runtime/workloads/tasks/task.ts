@@ -1,17 +1,15 @@
 /** Types for tasks and claims. Times are milliseconds since the epoch, and durations are milliseconds. */
-import { randomUUID } from "node:crypto";
+import { hash, randomUUID } from "node:crypto";
 import { jsonNull, type JsonText, buildJsonObject } from "../../common/json-text.ts";
 import type { DueKind, LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
 
-/** `scheduled` waits for the next attempt. The last three are final, although a task can be retried manually. */
+/** `scheduled` waits for its start time or its next attempt. The last three are final, although a task can be retried manually. */
 export const taskStatuses = ["pending", "running", "scheduled", "completed", "failed", "cancelled"] as const;
 
 export type TaskStatus = (typeof taskStatuses)[number];
 
 export type FinalStatus = "completed" | "failed" | "cancelled";
-
-export const finalStatuses: readonly FinalStatus[] = ["completed", "failed", "cancelled"];
 
 /** Actions on tasks and on the workload as a whole. Each occurrence is one record in the operations log. */
 export const actions = [
@@ -28,14 +26,23 @@ export const actions = [
   "remove",
   "maintenance-enable",
   "maintenance-disable",
+  "dead-letter",
+  "redrive",
+  "type-pause",
+  "type-resume",
+  "type-configure",
+  "schedule-set",
+  "schedule-delete",
 ] as const;
 
 export type Action = (typeof actions)[number];
 
+/** The worker reports `error`. The coordinator sets the others. */
+export const errorReasons = ["error", "claim-expired", "deadline-exceeded", "result-too-large"] as const;
+
 /** Why a task, or its latest attempt, failed. */
 export interface TaskError {
-  /** The worker reports `error`. The coordinator sets `claim-expired` and `deadline-exceeded`. */
-  readonly reason: "error" | "claim-expired" | "deadline-exceeded";
+  readonly reason: (typeof errorReasons)[number];
   readonly message: string;
   /** Details supplied by the worker. */
   readonly details: JsonText;
@@ -48,6 +55,17 @@ export interface EndedClaim {
   readonly outcome: "complete" | "fail" | "release" | "expire" | "cancel";
 }
 
+export interface Idempotency {
+  /** Names the index key. */
+  readonly key: string;
+  /** The key that the client sent, if it differs from `key`. */
+  readonly clientKey?: string;
+  /** Of the submission. */
+  readonly digest: string;
+  /** The type that the task was submitted with. Default: its current type. */
+  readonly type?: string;
+}
+
 export interface Task {
   /** UUID version 7, so ids sort in submission order. */
   readonly id: string;
@@ -57,8 +75,8 @@ export interface Task {
   readonly priority: number;
   readonly payload: JsonText;
   readonly labels: Readonly<Record<string, string>>;
-  /** The client's idempotency key and a digest of the submission, or null if it sent no key. */
-  readonly idempotency: { readonly key: string; readonly digest: string } | null;
+  /** Null if the client sent no idempotency key. */
+  readonly idempotency: Idempotency | null;
   readonly submittedAt: number;
   /** An unfinished task fails at this time; null for no deadline. */
   readonly deadline: number | null;
@@ -78,6 +96,10 @@ export interface Task {
   /** The error of the latest failed attempt. Null after a success. */
   readonly error: TaskError | null;
   readonly endedClaim: EndedClaim | null;
+  /** Set if the task was sent as a message. Its payload then has the message's body and attributes. */
+  readonly message?: { readonly sender: string; readonly firstClaimedAt?: number };
+  /** Set while the task is in a dead-letter queue: its previous type, and its attempts at the time of the move. */
+  readonly deadLetter?: { readonly source: string; readonly attempts: number } | undefined;
 }
 
 /** One worker's exclusive right to run one task. */
@@ -94,6 +116,10 @@ export interface Claim {
   readonly expiresAt: number;
   /** When the sweep checks the claim. At or before `expiresAt`, so that a heartbeat need not move an index key. */
   readonly checkAt: number;
+  /** How long a heartbeat extends the claim. Default: `tasks.heartbeat_timeout`. */
+  readonly lease?: number | undefined;
+  /** Set if the worker's report was rejected for its size. It is the cause if the attempt ends without a result. */
+  readonly rejectedReport?: Pick<TaskError, "reason" | "message">;
 }
 
 /** A task with its claim. A task has a claim if and only if it is running. */
@@ -117,7 +143,8 @@ export function taskBody(located: LocatedTask, contents: boolean): JsonText {
     status: task.status,
     priority: task.priority,
     labels: task.labels,
-    idempotency_key: task.idempotency?.key ?? null,
+    idempotency_key: task.idempotency?.clientKey ?? task.idempotency?.key ?? null,
+    dead_letter_source: task.deadLetter?.source ?? null,
     submitted_at: formatTime(task.submittedAt),
     deadline: formatTime(task.deadline),
     timeout_seconds: task.timeout === null ? null : task.timeout / 1000,
@@ -195,7 +222,17 @@ export function createIdGenerator(now: () => number): () => string {
       time += 1;
       counter = 0;
     }
-    const clock = time.toString(16).padStart(12, "0");
-    return `${clock.slice(0, 8)}-${clock.slice(8)}-7${counter.toString(16).padStart(3, "0")}${randomUUID().slice(18)}`;
+    return formatId(time, counter, randomUUID().slice(18));
   };
+}
+
+/** Returns the same id for the same time and name. */
+export function deriveId(time: number, name: string): string {
+  const digest = hash("sha256", name);
+  return formatId(time, Number.parseInt(digest.slice(0, 3), 16), `-8${digest.slice(3, 6)}-${digest.slice(6, 18)}`);
+}
+
+function formatId(time: number, counter: number, suffix: string): string {
+  const clock = time.toString(16).padStart(12, "0");
+  return `${clock.slice(0, 8)}-${clock.slice(8)}-7${counter.toString(16).padStart(3, "0")}${suffix}`;
 }

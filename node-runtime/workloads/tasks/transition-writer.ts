@@ -1,18 +1,19 @@
 /** Commits transitions: the task, its indexes, its claim, its log record and the counts, all in one fenced transaction. */
 import type { TaskContext } from "./context.ts";
-import type { CommitOutcome, Guard } from "./committer.ts";
-import { claimKey, type LocatedTask, stateChanges, taskKey } from "./layout.ts";
+import type { Change, CommitOutcome, Guard } from "./committer.ts";
+import { claimKey, indexChanges, type LocatedTask, putClaim, stateChanges, taskKey } from "./layout.ts";
 import type { LogRecord } from "./ledger.ts";
+import type { Claim } from "./task.ts";
 import type { Transition } from "./transitions.ts";
 
 type WriteOutcome =
   | { readonly committed: true; readonly located: LocatedTask }
   | Extract<CommitOutcome, { committed: false }>;
 
-interface WriteOptions {
+/** The guards and writes are in addition to those of the transition. */
+export interface WriteOptions extends Partial<Pick<Change, "guards" | "operations" | "shared">> {
   /** The actor for the operations log. */
   readonly actor: string;
-  readonly guards?: readonly Guard[];
 }
 
 interface TransitionWriterDeps extends Pick<TaskContext, "committer" | "metrics" | "now"> {
@@ -32,7 +33,8 @@ export class TransitionWriter {
     const at = this.#deps.now();
     const outcome = await this.#deps.committer.commit({
       guards: [...fence(before), ...(options.guards ?? [])],
-      operations: stateChanges(before, transition.after),
+      operations: [...stateChanges(before, transition.after), ...(options.operations ?? [])],
+      shared: options.shared,
       records: [toLogRecord(before, transition, options.actor, at)],
     });
     if (!outcome.committed) return outcome;
@@ -40,6 +42,23 @@ export class TransitionWriter {
     const located = locatedAfter(before, transition, outcome.revision);
     this.#deps.onCommit(located);
     return { committed: true, located };
+  }
+
+  /**
+   * Stores a changed claim, and moves its expiry key if necessary. The task is not written.
+   * @returns null if the claim has changed since it was read
+   */
+  async writeClaim(before: LocatedTask, claim: Claim): Promise<LocatedTask | null> {
+    const { id } = before.task;
+    const outcome = await this.#deps.committer.commit({
+      guards: [{ key: claimKey(id), target: "modRevision", revision: before.claimRevision }],
+      operations: [...indexChanges(before, { task: before.task, claim }), putClaim(id, claim)],
+      records: [],
+    });
+    if (!outcome.committed) return null;
+    const located = { ...before, claim, claimRevision: outcome.revision };
+    this.#deps.onCommit(located);
+    return located;
   }
 
   /**

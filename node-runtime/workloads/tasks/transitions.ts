@@ -2,11 +2,12 @@
  * The state machine of a task. Each action returns the new state, or throws a problem that explains why it is not allowed.
  * Pure.
  *
- * - submit -> pending -> running -> completed or failed
+ * - submit -> scheduled, if it is delayed -> pending -> running -> completed or failed
  * - release, expire: running -> pending
  * - fail: running -> scheduled -> pending, if the task is retried
  * - cancel: from pending, running or scheduled
  * - retry: from failed, cancelled or scheduled to pending
+ * - dead-letter, redrive: pending -> pending, with a different type
  */
 import { jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -32,21 +33,27 @@ export interface Transition {
 /** A client's submission with all defaults filled in. */
 export type Submission = Pick<
   Task,
-  "type" | "priority" | "payload" | "labels" | "idempotency" | "deadline" | "timeout" | "maxAttempts"
->;
+  "type" | "priority" | "payload" | "labels" | "idempotency" | "deadline" | "timeout" | "maxAttempts" | "message"
+> &
+  Partial<Pick<Task, "notBefore">>;
 
 /** A failed attempt, as its worker reports it. */
-export type Failure = Omit<TaskError, "reason"> & { readonly retryable: boolean };
+export interface Failure extends Omit<TaskError, "reason"> {
+  readonly retryable: boolean;
+  /** Replaces the backoff of `tasks.retry`. */
+  readonly retryAfter?: number | undefined;
+}
 
 export function submit(id: string, submission: Submission, now: number): Transition {
+  const notBefore = isPast(submission.notBefore ?? null, now) ? null : (submission.notBefore ?? null);
   const task: Task = {
     id,
     ...submission,
-    status: "pending",
+    status: notBefore === null ? "pending" : "scheduled",
     submittedAt: now,
     attempts: 0,
     queuedAt: now,
-    notBefore: null,
+    notBefore,
     startedAt: null,
     finishedAt: null,
     result: jsonNull,
@@ -56,16 +63,34 @@ export function submit(id: string, submission: Submission, now: number): Transit
   return { action: "submit", after: { task, claim: null } };
 }
 
-/** @returns null if the task cannot be claimed */
-export function claim(state: TaskState, workerId: string, lease: number, now: number): Transition | null {
+/**
+ * @param keepsLease whether heartbeats use this lease instead of the default
+ * @returns null if the task cannot be claimed
+ */
+export function claim(
+  state: TaskState,
+  workerId: string,
+  lease: number,
+  now: number,
+  keepsLease = false,
+): Transition | null {
   const { task } = state;
   if (task.status !== "pending" || isPast(task.deadline, now)) return null;
   const expiresAt = clampClaimExpiry(task, now, now + lease);
+  const message = task.message && { message: { firstClaimedAt: now, ...task.message } };
   return {
     action: "claim",
     after: {
-      task: { ...task, status: "running", attempts: task.attempts + 1, startedAt: now },
-      claim: { token: 0, workerId, claimedAt: now, heartbeatAt: now, expiresAt, checkAt: expiresAt },
+      task: { ...task, ...message, status: "running", attempts: task.attempts + 1, startedAt: now },
+      claim: {
+        token: 0,
+        workerId,
+        claimedAt: now,
+        heartbeatAt: now,
+        expiresAt,
+        checkAt: expiresAt,
+        ...(keepsLease && { lease }),
+      },
     },
   };
 }
@@ -75,11 +100,8 @@ export function heartbeat(state: TaskState, token: number, lease: number, now: n
   const activeClaim = requireClaim(state, token);
   const end = clampClaimExpiry(state.task, activeClaim.claimedAt, Number.POSITIVE_INFINITY);
   if (now >= end) throw createStaleTokenError(state, token, "this attempt has timed out");
-  return {
-    ...activeClaim,
-    heartbeatAt: now,
-    expiresAt: clampClaimExpiry(state.task, activeClaim.claimedAt, now + lease),
-  };
+  const expiresAt = clampClaimExpiry(state.task, activeClaim.claimedAt, now + lease);
+  return { ...activeClaim, heartbeatAt: now, expiresAt, checkAt: Math.min(activeClaim.checkAt, expiresAt) };
 }
 
 /** The claim, valid at least until `time` if the attempt's time limit and the task's deadline allow it. */
@@ -98,6 +120,17 @@ export function complete(state: TaskState, token: number, result: JsonText, now:
   return { action: "complete", after: endClaim(task, activeClaim, "complete") };
 }
 
+/**
+ * Completes a task whatever its current claim, as deleting a message does.
+ * @returns null if the task is already finished
+ */
+export function acknowledge({ task, claim: activeClaim }: TaskState, now: number): Transition | null {
+  if (isFinal(task.status)) return null;
+  const next: Task = { ...task, status: "completed", notBefore: null, error: null, finishedAt: now };
+  const after = activeClaim === null ? { task: next, claim: null } : endClaim(next, activeClaim, "complete");
+  return { action: "complete", after };
+}
+
 /** @returns null if this claim has already failed the task */
 export function fail(
   state: TaskState,
@@ -108,24 +141,33 @@ export function fail(
 ): Transition | null {
   if (wasEndedBy(state, token, "fail")) return null;
   const activeClaim = requireClaim(state, token);
-  const error: TaskError = { reason: "error", message: failure.message, details: failure.details };
-  const { task } = state;
-  const willRetry = failure.retryable && task.attempts < task.maxAttempts && !isPast(task.deadline, now);
-  const next: Task = willRetry
-    ? { ...task, status: "scheduled", error, notBefore: now + retryDelay(task.attempts, retry) }
-    : { ...task, status: "failed", error, finishedAt: now };
-  return { action: "fail", after: endClaim(next, activeClaim, "fail"), reason: failure.message };
+  const { message, details, retryAfter } = failure;
+  const isDone = hasRejectedResult(activeClaim);
+  const error: TaskError = { reason: isDone ? "result-too-large" : "error", message, details };
+  const task: Task = { ...state.task, error };
+  const willRetry = failure.retryable && !isDone && task.attempts < task.maxAttempts && !isPast(task.deadline, now);
+  const next: Task = !willRetry
+    ? { ...task, status: "failed", finishedAt: now }
+    : retryAfter === 0
+      ? requeue(task, now)
+      : { ...task, status: "scheduled", notBefore: now + (retryAfter ?? retryDelay(task.attempts, retry)) };
+  return { action: "fail", after: endClaim(next, activeClaim, "fail"), reason: message };
 }
 
 /**
- * Returns a task to the queue. The attempt does not count.
+ * Returns a task to the queue after `delay`. The attempt does not count.
  * @returns null if this claim has already released the task
  */
-export function release(state: TaskState, token: number, now: number): Transition | null {
+export function release(state: TaskState, token: number, now: number, delay = 0): Transition | null {
   if (wasEndedBy(state, token, "release")) return null;
   const activeClaim = requireClaim(state, token);
   const task: Task = { ...state.task, attempts: state.task.attempts - 1 };
-  return { action: "release", after: endClaim(requeue(task, now), activeClaim, "release") };
+  const next: Task = hasRejectedResult(activeClaim)
+    ? { ...state.task, status: "failed", error: getExpiryError(state.task, activeClaim), finishedAt: now }
+    : delay > 0
+      ? { ...task, status: "scheduled", notBefore: now + delay }
+      : requeue(task, now);
+  return { action: "release", after: endClaim(next, activeClaim, "release") };
 }
 
 /**
@@ -135,13 +177,35 @@ export function release(state: TaskState, token: number, now: number): Transitio
 export function expire(state: TaskState, now: number): Transition | null {
   const { task, claim: activeClaim } = state;
   if (activeClaim === null || activeClaim.expiresAt > now) return null;
-  const message = `worker ${activeClaim.workerId} missed its heartbeats or timed out in attempt ${task.attempts}`;
-  const error: TaskError = { reason: "claim-expired", message, details: jsonNull };
-  const attemptsExhausted = task.attempts >= task.maxAttempts && !isPast(task.deadline, now);
-  const next: Task = attemptsExhausted
+  const error = getExpiryError(task, activeClaim);
+  const isLastAttempt =
+    hasRejectedResult(activeClaim) || (task.attempts >= task.maxAttempts && !isPast(task.deadline, now));
+  const next: Task = isLastAttempt
     ? { ...task, status: "failed", error, finishedAt: now }
     : requeue({ ...task, error }, now);
-  return { action: "expire", after: endClaim(next, activeClaim, "expire"), reason: next.error?.message ?? message };
+  return { action: "expire", after: endClaim(next, activeClaim, "expire"), reason: (next.error ?? error).message };
+}
+
+function getExpiryError(task: Task, { workerId, rejectedReport }: Claim): TaskError {
+  const message = `worker ${workerId} missed its heartbeats or timed out in attempt ${task.attempts}`;
+  return { reason: "claim-expired", message, details: jsonNull, ...rejectedReport };
+}
+
+/** The work is done, so another attempt would repeat its side effects. */
+function hasRejectedResult({ rejectedReport }: Claim): boolean {
+  return rejectedReport?.reason === "result-too-large";
+}
+
+/** Moves a pending task to a dead-letter queue. */
+export function deadLetter({ task }: TaskState, type: string, deadline: number | null, now: number): Transition {
+  const moved = { ...task, type, deadline, deadLetter: { source: task.type, attempts: task.attempts } };
+  return { action: "dead-letter", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
+}
+
+/** Moves a pending task out of a dead-letter queue, and resets its attempts. */
+export function redrive({ task }: TaskState, type: string, deadline: number | null, now: number): Transition {
+  const moved = { ...task, type, deadline, deadLetter: undefined, attempts: 0, error: null };
+  return { action: "redrive", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 
 /** Moves a scheduled task to pending once its delay has passed. */
@@ -173,7 +237,16 @@ export function retry(state: TaskState, deadline: number | null | undefined, now
       { members: { task_status: task.status } },
     );
   }
-  const reset: Task = { ...task, deadline: until, attempts: 0, finishedAt: null, error: null, result: jsonNull };
+  const moved = task.deadLetter && { deadLetter: { ...task.deadLetter, attempts: 0 } };
+  const reset: Task = {
+    ...task,
+    ...moved,
+    deadline: until,
+    attempts: 0,
+    finishedAt: null,
+    error: null,
+    result: jsonNull,
+  };
   return { action: "retry", after: { task: requeue(reset, now), claim: null } };
 }
 
@@ -188,7 +261,9 @@ export function cancel(state: TaskState, reason: string | undefined, now: number
 }
 
 function retryDelay(attempts: number, retrying: RetrySettings): number {
-  return Math.min(retrying.maxDelay, Math.round(retrying.delay * retrying.backoff ** Math.max(0, attempts - 1)));
+  // A message has unlimited attempts, and 0 times Infinity is NaN.
+  const exponent = Math.min(Math.max(0, attempts - 1), 100);
+  return Math.min(retrying.maxDelay, Math.round(retrying.delay * retrying.backoff ** exponent));
 }
 
 function requeue(task: Task, now: number): Task {
@@ -214,7 +289,7 @@ function wasEndedBy(state: TaskState, token: number, outcome: EndedClaim["outcom
   return endedClaim !== null && endedClaim.token === token && endedClaim.outcome === outcome;
 }
 
-function requireClaim(state: TaskState, token: number): Claim {
+export function requireClaim(state: TaskState, token: number): Claim {
   if (state.claim !== null && state.claim.token === token) return state.claim;
   const reason =
     state.claim === null

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { NoQuorumError } from "../../store/errors.ts";
 import { DeferredStore } from "../../store/deferred-store.ts";
 import type { StoreStatus } from "../../store/store.ts";
-import type { SubmissionBody } from "./task-routes.ts";
+import type { SubmissionBody } from "./submission.ts";
 import { createNode, openTestStore } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;

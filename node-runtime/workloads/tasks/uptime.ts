@@ -65,14 +65,16 @@ export class UptimeTracker {
    * Milliseconds that a worker has left to renew its claim because of outages; 0 if there are none left. The first outage
    * after a heartbeat grants one full heartbeat timeout. Later outages only pause that period, so a dead worker loses its
    * claim even if they repeat.
+   * @param lease of the claim. A shorter one than the heartbeat timeout is the period. A longer one gets it only for outages
+   * near its end.
    */
-  remainingGrace(heartbeatAt: number): number {
+  remainingGrace(heartbeatAt: number, lease = this.#deps.settings().heartbeatTimeout): number {
     if (this.#lastProbe === undefined) return 0;
     const now = this.#deps.now();
-    const { heartbeatTimeout } = this.#deps.settings();
-    const recovery = this.#recoveries.find(({ at }) => at >= heartbeatAt);
-    if (recovery === undefined) return this.#isInterrupted(now) ? heartbeatTimeout : 0;
-    return Math.max(0, heartbeatTimeout - (this.#uptimeAt(now) - recovery.uptime));
+    const period = Math.min(lease, this.#deps.settings().heartbeatTimeout);
+    const recovery = this.#recoveries.find(({ at }) => at >= heartbeatAt + lease - period);
+    if (recovery === undefined) return this.#isInterrupted(now) ? period : 0;
+    return Math.max(0, period - (this.#uptimeAt(now) - recovery.uptime));
   }
 
   async #acceptsWrites(): Promise<boolean> {

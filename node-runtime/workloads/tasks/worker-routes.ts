@@ -1,14 +1,24 @@
 /** Worker routes for tasks: claim, heartbeat, complete, fail, release. */
-import type { FastifyInstance } from "fastify";
+import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { TaskComponents } from "./index.ts";
-import { claimResponse, json, taskResponse, taskParams, typeName } from "./route-common.ts";
+import {
+  claimResponse,
+  delaySeconds,
+  json,
+  taskResponse,
+  taskParams,
+  toMilliseconds,
+  typeName,
+} from "./route-common.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
-import { claimBody, taskBody } from "./task.ts";
+import { claimBody, taskBody, type TaskError } from "./task.ts";
+
+const leaseSeconds = z.number().min(1).max(43_200).optional();
 
 const claimRequest = z.strictObject({
   worker_id: z
@@ -17,6 +27,9 @@ const claimRequest = z.strictObject({
     .describe("The worker's name"),
   types: z.array(typeName).max(32).optional().describe("Claim only tasks of these types; default: all types"),
   limit: z.int().min(1).optional().describe("The maximum number of tasks to claim, up to tasks.max_claim; default 1"),
+  lease_seconds: leaseSeconds.describe(
+    "How long the claim lasts without a heartbeat; default: tasks.heartbeat_timeout",
+  ),
   wait_seconds: z
     .number()
     .min(0)
@@ -31,10 +44,15 @@ const claimedTasksResponse = z.object({ tasks: z.array(taskResponse) });
 const tokenBody = z.strictObject({
   fencing_token: z.int().min(1).describe("`claim.fencing_token` from the claim response"),
 });
+const heartbeatBody = tokenBody.extend({ lease_seconds: leaseSeconds.describe("Replaces the claim's lease") });
+const releaseBody = tokenBody.extend({
+  delay_seconds: delaySeconds.optional().describe("The task becomes pending after this time"),
+});
 const completeBody = tokenBody.extend({ result: json.optional() });
 const failBody = tokenBody.extend({
-  error: z.string().min(1).max(4_000).describe("A human-readable description of the error"),
-  details: json.optional(),
+  error: z.string().describe("A human-readable description of the error. It is truncated to 4,000 characters"),
+  details: json.optional().describe("Any JSON value. If it exceeds 16 KiB, a note is stored instead"),
+  retry_after_seconds: delaySeconds.optional().describe("The delay before the next attempt; default: tasks.retry"),
   retryable: z.boolean().optional().describe("If false, the task is not retried; default true"),
 });
 export const heartbeatResponse = z.object({ id: z.string(), claim: claimResponse.nullable() });
@@ -64,7 +82,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
     },
     async (request, reply) => {
       const { worker_id: workerId, types = [], limit = 1, wait_seconds: wait = 0 } = request.body;
-      const { maxClaim, maxWait, hasStandbys } = settings();
+      const { maxClaim, maxWait } = settings();
       if (limit > maxClaim) {
         throw new ApiProblem("invalid-request", `limit must be at most ${maxClaim} (tasks.max_claim), got ${limit}`);
       }
@@ -73,11 +91,9 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
         types: resolveRequestedTypes(request, [...new Set(types)]),
         limit,
         wait: Math.min(wait * 1000, maxWait),
+        lease: toMilliseconds(request.body.lease_seconds),
         signal: request.signal,
       });
-      // The first heartbeat stores the token, which a claim needs to survive a switchover. If it fails, the claim is still valid.
-      if (hasStandbys)
-        await Promise.allSettled(tasks.map(({ task, claim }) => service.heartbeat(task.id, claim?.token ?? 0)));
       return sendJson(
         reply,
         buildJsonObject({}, { tasks: buildJsonArray(tasks.map((located) => taskBody(located, true))) }),
@@ -91,14 +107,14 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       schema: {
         tags,
         summary: "Extend a claim",
-        description: `Extends the claim by tasks.heartbeat_timeout, within the task's timeout and deadline. ${fenced}`,
+        description: `Extends the claim by its lease, within the task's timeout and deadline. ${fenced}`,
         params: taskParams,
-        body: tokenBody,
+        body: heartbeatBody,
         response: { 200: heartbeatResponse, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async ({ params, body }, reply) => {
-      const located = await service.heartbeat(params.id, body.fencing_token);
+      const located = await service.heartbeat(params.id, body.fencing_token, toMilliseconds(body.lease_seconds));
       return sendJson(reply, { id: params.id, claim: claimBody(located) });
     },
   );
@@ -107,10 +123,11 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
     `${base}/:id/complete`,
     {
       config: { ...heldClaim, keepsText: ["result"] },
+      onError: recordOversizedReport(deps, "result-too-large", "result"),
       schema: {
         tags,
         summary: "Complete a task",
-        description: `Idempotent: a repeated request with the same token gets the same response. ${fenced}`,
+        description: `Idempotent: a repeated request with the same token gets the same response. After a 413, send a smaller result; otherwise the task fails with \`result-too-large\` and is not retried. ${fenced}`,
         params: taskParams,
         body: completeBody,
         response: responses,
@@ -125,6 +142,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
     `${base}/:id/fail`,
     {
       config: { ...heldClaim, keepsText: ["details"] },
+      onError: recordOversizedReport(deps, "error", "error report"),
       schema: {
         tags,
         summary: "Report a failed attempt",
@@ -136,7 +154,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
     },
     async ({ params, body }, reply) => {
       const { fencing_token: token, error: message, details = jsonNull, retryable = true } = body;
-      const located = await service.fail(params.id, token, { message, details, retryable });
+      const retryAfter = toMilliseconds(body.retry_after_seconds);
+      const located = await service.fail(params.id, token, { message, details, retryable, retryAfter });
       return sendJson(reply, taskBody(located, true));
     },
   );
@@ -149,11 +168,29 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
         summary: "Release a task",
         description: `The task becomes pending again, and the attempt does not count. ${fenced}`,
         params: taskParams,
-        body: tokenBody,
+        body: releaseBody,
         response: responses,
       },
     },
-    async ({ params, body }, reply) =>
-      sendJson(reply, taskBody(await service.release(params.id, body.fencing_token), true)),
+    async ({ params, body }, reply) => {
+      const located = await service.release(params.id, body.fencing_token, toMilliseconds(body.delay_seconds));
+      return sendJson(reply, taskBody(located, true));
+    },
   );
+}
+
+/** A body above `api.body_limit` never reaches the handler. Without this hook, the cause would be a missed heartbeat. */
+function recordOversizedReport({ service, reader }: TaskComponents, reason: TaskError["reason"], subject: string) {
+  return async (request: FastifyRequest, _reply: FastifyReply, error: Error): Promise<void> => {
+    if (!(error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)) return;
+    const message = `the worker's ${subject} exceeded api.body_limit`;
+    try {
+      const { task } = await reader.get(taskParams.parse(request.params).id);
+      resolveRequestedTypes(request, [task.type]);
+      await service.recordRejectedReport(task.id, undefined, { reason, message });
+    } catch (cause) {
+      // The response is 413 in any case.
+      request.log.debug({ err: cause }, "an oversized report was not recorded");
+    }
+  };
 }

@@ -7,7 +7,8 @@ export const data: WorkloadData = {
       backup: true,
       replication: "standby",
       // Indexes, counts and the log are derived. Only retention deletes a task; a cancellation updates it.
-      isClientWrite: (key, value) => key.startsWith("tasks/task/") && value !== null,
+      isClientWrite: (key, value) =>
+        key.startsWith("tasks/task/") ? value !== null : /^tasks\/(?:policy|schedule)\//.test(key),
     },
   ],
   datasets: [],

@@ -12,8 +12,17 @@ const shape = { name: "tasks", system, options: tasks, metrics: taskMetrics } as
 export const tasksWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
-  routes: { table, untimed: ["/api/(v1/)?tasks/claim"], openApiFile: "openapi.json" },
-  permissions: { "tasks:work": "data:write", "tasks:submit": "data:write", "tasks:read": "data:read" },
+  routes: {
+    table,
+    untimed: ["/api/(v1/)?tasks/(claim|retry)", "/sqs/(ReceiveMessage|PurgeQueue|DeleteQueue|StartMessageMoveTask)"],
+    openApiFile: "openapi.json",
+  },
+  permissions: {
+    "tasks:work": "data:write",
+    "tasks:submit": "data:write",
+    "tasks:manage": "data:write",
+    "tasks:read": "data:read",
+  },
   rules,
   queue: { metric: taskMetrics.tasks, labels: { status: "pending" }, scope: "cluster" },
 };

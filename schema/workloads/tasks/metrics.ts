@@ -7,6 +7,23 @@ const taskSeconds = [0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14_40
 /** All metrics of the workload. Task gauges are cluster-wide; counters are per node. */
 export const taskMetrics = {
   tasks: gauge("tasks", "Tasks in the cluster, by status.", ["status"]),
+  byType: gauge(
+    "tasks_by_type",
+    "Tasks in the cluster, by type and status. Types beyond the 100 with the most unfinished tasks are summed as `(other)`.",
+    ["type", "status"],
+  ),
+  oldestPending: gauge(
+    "tasks_oldest_pending_seconds",
+    "How long the oldest pending task of a type has waited, for the types of tasks_by_type.",
+    ["type"],
+  ),
+  held: gauge("tasks_held", "Pending tasks of paused types and of dead-letter queues."),
+  transitions: counter(
+    "task_transitions_total",
+    "Actions on tasks, by type. Types beyond the first 100 that a node has seen are counted as `(other)`.",
+    ["type", "action"],
+  ),
+  missedSlots: counter("task_schedules_missed_total", "Times that a schedule dropped one or more missed slots."),
   queueLimit: gauge("tasks_queue_limit", "Maximum number of queued tasks."),
   maintenance: gauge("tasks_maintenance", "1 if maintenance mode is enabled."),
   logEntries: gauge("operations_log_entries", "Entries in the cluster's operations log."),
@@ -17,7 +34,7 @@ export const taskMetrics = {
   completed: counter("tasks_completed_total", "Tasks completed."),
   failed: counter(
     "tasks_failed_total",
-    "Tasks that failed permanently, by reason (error, claim-expired, deadline-exceeded).",
+    "Tasks that failed permanently, by reason (error, claim-expired, deadline-exceeded, result-too-large, dead-letter).",
     ["reason"],
   ),
   attemptsFailed: counter("task_attempts_failed_total", "Attempts that workers reported as failed."),

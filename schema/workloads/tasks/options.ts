@@ -46,15 +46,29 @@ const retention = section(
   },
   {
     finishedTasks: option(duration({ min: "1m", max: "365d" }).default("7d"), {
-      description: "How long a completed, failed or cancelled task is kept.",
+      description: "How long a completed or cancelled task is kept.",
       apply: "hot",
       deletesData: { when: "lowered", what: "older finished tasks and their results" },
     }),
     maxFinishedTasks: option(z.int().min(0).max(10_000_000).default(100_000), {
-      description: "Maximum number of finished tasks to keep. The oldest are deleted first.",
+      description: "Maximum number of completed and cancelled tasks to keep. The oldest are deleted first.",
       unit: "tasks",
       apply: "hot",
       deletesData: { when: "lowered", what: "the oldest finished tasks and their results" },
+    }),
+    failedTasks: option(duration({ min: "1m", max: "365d" }).optional(), {
+      description: "How long a failed task is kept. If unset, it equals `finished_tasks`.",
+      example: "30d",
+      apply: "hot",
+      deletesData: { when: "lowered", what: "older failed tasks" },
+    }),
+    maxFailedTasks: option(z.int().min(0).max(10_000_000).optional(), {
+      description:
+        "Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`.",
+      example: 500_000,
+      unit: "tasks",
+      apply: "hot",
+      deletesData: { when: "lowered", what: "the oldest failed tasks" },
     }),
     maxOperations: option(z.int().min(1_000).max(100_000_000).default(1_000_000), {
       description: "Maximum number of entries in the operations log. The oldest are deleted first.",
@@ -89,7 +103,7 @@ export const tasks = section(
   {
     heartbeatTimeout: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description:
-        "Time without a heartbeat after which a claim expires and the task is retried. Cluster downtime does not count.",
+        "Time without a heartbeat after which a claim expires and the task is retried, unless the claim sets its own lease. Cluster downtime does not count.",
       apply: "hot",
     }),
     sweepInterval: option(duration({ min: "100ms", max: "1m" }).default("1s"), {
@@ -98,12 +112,13 @@ export const tasks = section(
     }),
     defaultDeadline: option(duration({ min: "1s", max: "365d" }).optional(), {
       description:
-        "Time after submission at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline.",
+        "Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline.",
       example: "1h",
       apply: "hot",
     }),
     maxQueued: option(z.int().min(1).max(10_000_000).default(100_000), {
-      description: "Maximum number of queued tasks. Further submissions get status 429 with Retry-After.",
+      description:
+        "Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After.",
       unit: "tasks",
       apply: "hot",
     }),

@@ -9,6 +9,7 @@ import { Metrics } from "../../../metrics/metrics.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { DeferredStore } from "../../../store/deferred-store.ts";
 import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
+import type { ClusterNode } from "../../workload.ts";
 import { createTasksWorkload, type TasksWorkload } from "../index.ts";
 import { ledgerPrefix } from "../layout.ts";
 import { taskStatuses, type Task, type TaskStatus } from "../task.ts";
@@ -46,13 +47,20 @@ export function createNode(
     now?: () => number;
     outOfStep?: () => boolean;
     term?: () => number;
+    otherNodes?: () => ClusterNode[];
   } = {},
 ): TestNode {
   const { nodeId = "node-1", tasks = {}, now = Date.now, outOfStep = () => false, term = () => 1 } = options;
   const config = testConfig(tasks, nodeId, options.network);
   const metrics = new Metrics("coordinator_");
   const log = pino({ level: "silent" });
-  const context = { nodeId, config: () => config, store, metrics, log, now, outOfStep, term };
+  const self = { nodeId, isMember: true, isReachable: true, apiUrl: undefined, region: undefined };
+  const context = {
+    ...{ nodeId, config: () => config, store, metrics, log, now, outOfStep, term },
+    localStore: { range: store.range.bind(store), watch: store.watch.bind(store), revisionShift: () => 0 },
+    cluster: { isLeader: () => true, members: () => [nodeId], nodes: () => [self, ...(options.otherNodes?.() ?? [])] },
+    permits: () => Promise.resolve(true),
+  };
   return { tasks: createTasksWorkload(context), metrics };
 }
 

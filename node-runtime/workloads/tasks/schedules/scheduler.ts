@@ -1,0 +1,140 @@
+/**
+ * Fires the slots of cron schedules. Every node does, without a leader: one transaction creates the task and advances the
+ * schedule, and it is guarded by the schedule's revision.
+ */
+import { setImmediate } from "node:timers/promises";
+import { logFirstFailure, Loop } from "../../../common/loop.ts";
+import type { TaskContext } from "../context.ts";
+import { taskKey } from "../layout.ts";
+import { notInMaintenance } from "../maintenance.ts";
+import { parseSubmission } from "../submission.ts";
+import type { Submitter } from "../submitter.ts";
+import { deriveId, formatTime } from "../task.ts";
+import { submit, type Submission } from "../transitions.ts";
+import { getScheduleId, putSchedule, type Schedule, type ScheduleStore } from "./schedule-store.ts";
+import { getNextSlot, planStep } from "./slots.ts";
+
+interface SchedulerDeps extends TaskContext {
+  schedules: ScheduleStore;
+  submitter: Submitter;
+}
+
+/** When a schedule is due, as long as it has this revision and the clock does not go back before `since`. */
+interface Plan {
+  readonly revision: number;
+  readonly since: number;
+  readonly dueAt: number;
+}
+
+export class Scheduler {
+  readonly #deps: SchedulerDeps;
+  #plans = new Map<string, Plan>();
+  #loop: Loop | undefined;
+  /** Why the latest check could not fire a slot, or null. */
+  lastError: string | null = null;
+
+  constructor(deps: SchedulerDeps) {
+    this.#deps = deps;
+  }
+
+  start(): void {
+    this.#loop ??= new Loop({
+      round: () => this.check(),
+      onError: logFirstFailure(this.#deps.log, "the check of the task schedules failed and will be retried"),
+    });
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop?.close();
+  }
+
+  /**
+   * Fires at most one slot of each schedule that is due.
+   * @returns milliseconds until the next check
+   */
+  async check(): Promise<number> {
+    const { schedules, maintenance, settings, outOfStep, now } = this.#deps;
+    const { sweepInterval } = settings();
+    if (outOfStep()) return sweepInterval;
+    const [revisions, inMaintenance] = await Promise.all([schedules.list(), maintenance.read()]);
+    this.#plans = new Map([...this.#plans].filter(([id]) => revisions.has(id)));
+    const firing: Promise<string | null>[] = [];
+    let next = now() + sweepInterval;
+    for (const [id, revision] of revisions) {
+      const plan = await this.#plan(id, revision);
+      if (plan.dueAt > now()) next = Math.min(next, plan.dueAt);
+      else if (inMaintenance === null) {
+        firing.push(
+          this.#fire(id, plan.since).then(
+            () => null,
+            (error: unknown) => describeError(id, error),
+          ),
+        );
+        // Evaluating many schedules must not block requests.
+        await setImmediate();
+      }
+    }
+    const errors = await Promise.all(firing);
+    this.lastError = errors.find((error) => error !== null) ?? null;
+    return errors.includes(null) ? 20 : next - now();
+  }
+
+  async #plan(id: string, revision: number): Promise<Plan> {
+    const since = this.#deps.now();
+    const known = this.#plans.get(id);
+    if (known?.revision === revision && known.since <= since) return known;
+    const schedule = (await this.#deps.schedules.find(id))?.schedule;
+    const dueAt =
+      schedule === undefined || schedule.paused ? undefined : getNextSlot(schedule, schedule.progress, since);
+    const plan = { revision, since, dueAt: dueAt ?? Infinity };
+    this.#plans.set(id, plan);
+    return plan;
+  }
+
+  /** If a guard fails, the next check reads the schedule again. */
+  async #fire(id: string, since: number): Promise<void> {
+    const { schedules, reader, writer, committer, ledgers, submitter, metrics, log, now } = this.#deps;
+    const stored = await schedules.find(id);
+    if (stored === null || stored.schedule.paused || stored.guard.revision !== this.#plans.get(id)?.revision) return;
+    const { schedule, guard } = stored;
+    const step = planStep(schedule, schedule.progress, since, now());
+    if (step === undefined) return;
+    const { slot, dropsSlots, progress } = step;
+    const advanced = { ...schedule, progress, ...(dropsSlots && { lastMissedAt: now() }) };
+    // A slot has the same ID after a restore, so a worker that deduplicates by task ID runs it only once.
+    const taskId = slot === undefined ? undefined : deriveId(slot, getScheduleId(schedule));
+    let outcome;
+    if (slot === undefined || taskId === undefined || (await reader.find(taskId)) !== null) {
+      outcome = await committer.commit({ guards: [guard], operations: [putSchedule(advanced)], records: [] });
+    } else {
+      await ledgers.refresh();
+      submitter.assertCapacity(1);
+      outcome = await writer.write(null, submit(taskId, this.#createSubmission(schedule, slot), now()), {
+        actor: `schedule ${schedule.name}`,
+        guards: [guard, notInMaintenance, { key: taskKey(taskId), target: "createRevision", revision: 0 }],
+        operations: [putSchedule({ ...advanced, lastSlot: slot, lastTaskId: taskId })],
+      });
+    }
+    if (!outcome.committed || !dropsSlots) return;
+    metrics.missSlots();
+    log.warn({ schedule: id, missed_slots: schedule.missedSlots }, "a schedule dropped missed slots");
+  }
+
+  /** The schedule was valid when it was stored, so limits that have been lowered since then do not stop it. */
+  #createSubmission({ type, name, task, payload }: Schedule, slot: number): Submission {
+    const { settings, now } = this.#deps;
+    const { priority, max_attempts: maxAttempts, ...fields } = task;
+    const labels = { ...task.labels, schedule: name, slot: formatTime(slot) ?? "" };
+    const defaults = parseSubmission({ ...fields, type, labels }, settings(), now());
+    return {
+      ...defaults,
+      payload,
+      priority: priority ?? defaults.priority,
+      maxAttempts: maxAttempts ?? defaults.maxAttempts,
+    };
+  }
+}
+
+function describeError(id: string, error: unknown): string {
+  return `schedule ${id} is due, but cannot submit its task: ${error instanceof Error ? error.message : String(error)}`;
+}

@@ -1,0 +1,208 @@
+/** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
+import * as z from "zod";
+import { jsonNull } from "../../../common/json-text.ts";
+import { ApiProblem } from "../../../http/problem.ts";
+import { getActor, toMilliseconds } from "../route-common.ts";
+import { acknowledge } from "../transitions.ts";
+import { accountId, type Action, type Call, defineAction, getQueue, parseInput, type Queue } from "./action.ts";
+import { describeError, invalidParameter, sqsError } from "./errors.ts";
+import {
+  formatMessage,
+  type MessageInput,
+  messageShape,
+  type ParsedMessage,
+  parseMessage,
+  parseReceiptHandle,
+} from "./message.ts";
+
+const send = { permission: "tasks:submit" };
+/** A rejected deletion or extension would make the message run again. */
+const report = { permission: "tasks:work", rateLimit: "exempt" } as const;
+
+const maxVisibilitySeconds = 43_200;
+const maxBatchBytes = 1_048_576;
+
+const QueueUrl = z.string();
+const Entries = z.array(z.looseObject({ Id: z.string() })).default([]);
+const names = z.array(z.string()).max(100).default([]);
+const VisibilityTimeout = z.int().min(0).max(maxVisibilitySeconds);
+const messageEntry = z.object(messageShape);
+const deletion = z.object({ ReceiptHandle: z.string() });
+const visibilityChange = deletion.extend({ VisibilityTimeout });
+
+export const messageActions: Readonly<Record<string, Action>> = {
+  SendMessage: defineAction(send, { QueueUrl, ...messageShape }, async (call, input) => {
+    const { submission, checksums } = toMessage(call, await getQueue(call, input.QueueUrl), input);
+    const { located } = await call.deps.submitter.submit(submission, getActor(call.request));
+    return { MessageId: located.task.id, ...checksums };
+  }),
+  SendMessageBatch: defineAction(send, { QueueUrl, Entries }, async (call, input) => {
+    const queue = await getQueue(call, input.QueueUrl);
+    const { Successful: valid, Failed } = await runBatch(input.Entries, (entry) =>
+      toMessage(call, queue, parseInput(messageEntry, entry)),
+    );
+    const total = valid.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (total > maxBatchBytes)
+      throw sqsError(
+        "BatchRequestTooLong",
+        `Batch requests cannot be longer than ${maxBatchBytes} bytes. You have sent ${total} bytes.`,
+      );
+    const submitted = await call.deps.submitter.submitAll(
+      valid.map(({ submission }) => submission),
+      getActor(call.request),
+    );
+    const Successful = valid.map(({ Id, checksums }, index) => ({
+      Id,
+      MessageId: submitted[index]?.located.task.id,
+      ...checksums,
+    }));
+    return { Successful, Failed };
+  }),
+  ReceiveMessage: defineAction(
+    { permission: "tasks:work", waits: true },
+    {
+      QueueUrl,
+      MaxNumberOfMessages: z.int().min(1).max(10).default(1),
+      VisibilityTimeout: VisibilityTimeout.optional(),
+      WaitTimeSeconds: z.int().min(0).max(20).optional(),
+      AttributeNames: names,
+      MessageSystemAttributeNames: names,
+      MessageAttributeNames: names,
+    },
+    async (call, input) => {
+      const { deps, request } = call;
+      const queue = await getQueue(call, input.QueueUrl);
+      const { maxClaim, maxWait } = deps.settings();
+      const lease = toMilliseconds(input.VisibilityTimeout) ?? queue.lease;
+      const tasks = await deps.dispatcher.claim({
+        workerId: getActor(request),
+        types: [queue.name],
+        limit: Math.min(input.MaxNumberOfMessages, maxClaim),
+        wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait),
+        // Otherwise one response could contain a message twice.
+        lease: Math.max(lease, 1_000),
+        signal: request.signal,
+      });
+      if (lease === 0)
+        await Promise.allSettled(tasks.map(({ task, claim }) => makeVisible(call, task.id, claim?.token ?? 0)));
+      const wanted = {
+        system: [...input.AttributeNames, ...input.MessageSystemAttributeNames],
+        user: input.MessageAttributeNames,
+      };
+      return tasks.length === 0 ? {} : { Messages: tasks.map((located) => formatMessage(located, wanted)) };
+    },
+  ),
+  ...defineReport("DeleteMessage", deletion, deleteMessage),
+  ...defineReport("ChangeMessageVisibility", visibilityChange, changeVisibility),
+};
+
+/** Defines an action on a received message, and its batch form. */
+function defineReport<Entry>(
+  name: string,
+  schema: z.ZodType<Entry>,
+  run: (call: Call, queue: Queue, entry: Entry) => Promise<object>,
+): Record<string, Action> {
+  const target = z.object({ QueueUrl });
+  return {
+    [name]: {
+      config: report,
+      run: async (call, input) =>
+        run(call, await getQueue(call, parseInput(target, input).QueueUrl), parseInput(schema, input)),
+    },
+    [`${name}Batch`]: defineAction(report, { QueueUrl, Entries }, async (call, input) => {
+      const queue = await getQueue(call, input.QueueUrl);
+      return runBatch(input.Entries, (entry) => run(call, queue, parseInput(schema, entry)));
+    }),
+  };
+}
+
+/** Only the sender's faults are reported per entry. Any other fails the request, because SDKs do not retry entries. */
+async function runBatch<Result extends object>(
+  entries: z.output<typeof Entries>,
+  run: (entry: object) => Result | Promise<Result>,
+): Promise<{ Successful: (Result & { Id: string })[]; Failed: object[] }> {
+  if (entries.length === 0) throw sqsError("EmptyBatchRequest", "There should be at least one entry in the request.");
+  if (entries.length > 10)
+    throw sqsError(
+      "TooManyEntriesInBatchRequest",
+      `Maximum number of entries per request are 10. You have sent ${entries.length}.`,
+    );
+  if (entries.some(({ Id }) => !/^[\w-]{1,80}$/.test(Id)))
+    throw sqsError(
+      "InvalidBatchEntryId",
+      "A batch entry id must have 1 to 80 alphanumeric characters, hyphens and underscores.",
+    );
+  if (new Set(entries.map(({ Id }) => Id)).size < entries.length)
+    throw sqsError("BatchEntryIdsNotDistinct", "Two or more batch entries in the request have the same Id.");
+  const outcomes = await Promise.allSettled(entries.map(async (entry) => ({ ...(await run(entry)), Id: entry.Id })));
+  const Failed = outcomes.flatMap((outcome, index) => {
+    if (outcome.status === "fulfilled") return [];
+    const error: unknown = outcome.reason;
+    if (!(error instanceof ApiProblem) || describeError(error).status > 404) throw error;
+    return [{ Id: entries[index]?.Id, SenderFault: true, Code: describeError(error).code, Message: error.message }];
+  });
+  return { Successful: outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : [])), Failed };
+}
+
+function toMessage({ deps, request }: Call, queue: Queue, input: MessageInput): ParsedMessage {
+  const { priorities, maxPayloadBytes } = deps.settings();
+  const limited = { ...queue, maxBytes: Math.min(queue.maxBytes, maxPayloadBytes) };
+  return parseMessage(input, limited, {
+    sender: request.holder ?? accountId,
+    priority: priorities.default,
+    now: deps.now(),
+  });
+}
+
+/** As in SQS, it is idempotent. The handle of an earlier receive works too, because the message has been processed. */
+async function deleteMessage({ deps, request }: Call, queue: Queue, entry: z.output<typeof deletion>): Promise<object> {
+  const { id } = parseReceiptHandle(entry.ReceiptHandle, queue);
+  try {
+    await deps.service.change(id, (located) => [
+      located.task.type === queue.name ? acknowledge(located, deps.now()) : null,
+      getActor(request),
+    ]);
+  } catch (error) {
+    if (!hasCode(error, "not-found")) throw error;
+  }
+  return {};
+}
+
+async function changeVisibility(call: Call, queue: Queue, entry: z.output<typeof visibilityChange>): Promise<object> {
+  const { reader, service, now } = call.deps;
+  const { id, token } = parseReceiptHandle(entry.ReceiptHandle, queue);
+  const lease = entry.VisibilityTimeout * 1000;
+  const located = await reader.find(id);
+  if (located?.task.type !== queue.name) throw messageUnavailable();
+  if (located.claim?.token === token && now() + lease > located.claim.claimedAt + (maxVisibilitySeconds + 1) * 1000) {
+    const reason = `Total VisibilityTimeout for the message is beyond the limit [${maxVisibilitySeconds} seconds]`;
+    throw invalidParameter(
+      `Value ${entry.VisibilityTimeout} for parameter VisibilityTimeout is invalid. Reason: ${reason}.`,
+    );
+  }
+  try {
+    await (lease === 0 ? makeVisible(call, id, token) : service.heartbeat(id, token, lease));
+  } catch (error) {
+    if (!hasCode(error, "not-found") && !hasCode(error, "fencing-token-stale")) throw error;
+    throw located.task.status === "pending"
+      ? sqsError("MessageNotInflight", "The message is not in flight.")
+      : messageUnavailable();
+  }
+  return {};
+}
+
+/** Unlike a release, the receive counts towards the redrive policy. */
+function makeVisible({ deps }: Call, id: string, token: number): Promise<unknown> {
+  const message = "the consumer set the visibility timeout to 0";
+  return deps.service.fail(id, token, { message, details: jsonNull, retryable: true, retryAfter: 0 });
+}
+
+function messageUnavailable(): Error {
+  return invalidParameter(
+    "Value for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.",
+  );
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof ApiProblem && error.code === code;
+}

@@ -1,0 +1,173 @@
+/**
+ * Finds the pending tasks that may be claimed now, given the pause, concurrency limit and rate limit of their types.
+ *
+ * The limits are exact across nodes. Only a claim raises the number of running tasks, and each claim of a limited type writes
+ * the type's gate key. A claim that guards this key therefore commits only if no other one has since the count was taken.
+ */
+import type { Guard, SharedWrite } from "../committer.ts";
+import type { TaskContext } from "../context.ts";
+import { followUpRead } from "../follow-up-reads.ts";
+import { gatePrefix, getTaskIdFromKey, queueOrder, queuePrefix, typeQueuePrefix } from "../layout.ts";
+import { hasLimit, type TypePolicy } from "./type-policies.ts";
+
+export const candidatesPerQueue = 64;
+
+/** As many claims as fit in one transaction. Those in a second one would find the gate changed. */
+const maxLimitedClaims = 20;
+
+/** Maximum number of types whose queues are read at once for a claim of any type. */
+const typesPerStep = 128;
+
+/** What the claims of one type need in one round. */
+interface Gate {
+  readonly type: string;
+  readonly policy: TypePolicy;
+  /** How many tasks may be claimed. */
+  readonly available: number;
+  readonly guards: readonly Guard[];
+  readonly shared?: SharedWrite;
+}
+
+export interface Candidate {
+  readonly id: string;
+  /** Sorts in claim order across queues. */
+  readonly order: string;
+  readonly gate: Gate;
+}
+
+/** The value of a gate key. */
+interface RateWindow {
+  readonly start: number;
+  readonly claims: number;
+}
+
+/** The state of one round, so that all its queues share one allowance for each type. */
+interface Round {
+  readonly gates: Map<string, Promise<Gate>>;
+  readonly admitted: Map<Gate, Set<string>>;
+}
+
+export class CandidateReader {
+  readonly #deps: TaskContext;
+  readonly #wake: (type: string) => void;
+  /** Types at their concurrency limit. */
+  readonly #saturated = new Set<string>();
+  /** For types at their rate limit. */
+  readonly #timers = new Map<string, NodeJS.Timeout>();
+  #rotation = 0;
+
+  /** @param wake called when a type that was at a limit may have capacity again */
+  constructor(deps: TaskContext, wake: (type: string) => void) {
+    this.#deps = deps;
+    this.#wake = wake;
+    deps.counts.on("freed", (type) => {
+      if (this.#saturated.delete(type)) wake(type);
+    });
+  }
+
+  close(): void {
+    for (const timer of this.#timers.values()) clearTimeout(timer);
+  }
+
+  /** Returns the first claimable tasks of each queue that has any. */
+  async read(queues: ReadonlySet<string>): Promise<Map<string, readonly Candidate[]>> {
+    const round: Round = { gates: new Map(), admitted: new Map() };
+    const heads = await Promise.all(
+      [...queues].map(async (prefix) => {
+        const { candidates, isBlocked } = await this.#readQueue(prefix, round);
+        return [prefix, isBlocked && prefix === queuePrefix ? await this.#readEachType(round) : candidates] as const;
+      }),
+    );
+    return new Map(heads.filter(([, candidates]) => candidates.length > 0));
+  }
+
+  /** `isBlocked`: tasks that cannot be claimed may hide others further back. */
+  async #readQueue(prefix: string, round: Round): Promise<{ candidates: Candidate[]; isBlocked: boolean }> {
+    const { entries, more } = await this.#deps.store.range({ prefix, limit: candidatesPerQueue });
+    const types = [...new Set(entries.map(({ value }) => value))];
+    const gates = new Map(
+      (await Promise.all(types.map((type) => this.#getGate(type, round)))).map((gate) => [gate.type, gate]),
+    );
+    const candidates: Candidate[] = [];
+    for (const { key, value } of entries) {
+      const gate = gates.get(value);
+      const id = getTaskIdFromKey(key);
+      if (gate !== undefined && admit(round, gate, id)) candidates.push({ id, order: queueOrder(key), gate });
+    }
+    return { candidates, isBlocked: more && candidates.length < entries.length };
+  }
+
+  /** Merges the queues of the types. If there are very many, they take turns, so priorities apply only within a step. */
+  async #readEachType(round: Round): Promise<Candidate[]> {
+    const counts = await this.#deps.counts.current("pending");
+    const types = [...counts].flatMap(([type, { pending }]) => (pending > 0 ? [type] : []));
+    this.#rotation = (this.#rotation + typesPerStep) % Math.max(types.length, 1);
+    types.push(...types.splice(0, this.#rotation));
+    for (let first = 0; first < types.length; first += typesPerStep) {
+      const step = types.slice(first, first + typesPerStep);
+      const heads = await Promise.all(step.map((type) => this.#readQueue(typeQueuePrefix(type), round)));
+      const found = heads.flatMap(({ candidates }) => candidates).sort((a, b) => (a.order < b.order ? -1 : 1));
+      if (found.length > 0) return found.slice(0, candidatesPerQueue);
+    }
+    return [];
+  }
+
+  #getGate(type: string, { gates }: Round): Promise<Gate> {
+    const gate = gates.get(type) ?? this.#readGate(type);
+    gates.set(type, gate);
+    return gate;
+  }
+
+  async #readGate(type: string): Promise<Gate> {
+    const { policies, store, now } = this.#deps;
+    const { policy, guard } = await policies.read(type, followUpRead);
+    if (policy.paused || !hasLimit(policy))
+      return { type, policy, available: policy.paused ? 0 : Infinity, guards: [guard] };
+    const key = gatePrefix + type;
+    const entry = await store.get(key, followUpRead);
+    const free = await this.#countFree(type, policy);
+    const window = getWindow(entry === null ? undefined : (JSON.parse(entry.value) as RateWindow), policy, now());
+    const { limit, period } = policy.rateLimit ?? { limit: Infinity, period: 0 };
+    if (window.claims >= limit) this.#wakeAfter(type, window.start + period - now());
+    return {
+      type,
+      policy,
+      available: Math.min(free, limit - window.claims, maxLimitedClaims),
+      guards: [guard, { key, target: "modRevision", revision: entry?.modRevision ?? 0 }],
+      shared: { key, encode: (claims) => JSON.stringify({ ...window, claims: window.claims + claims }) },
+    };
+  }
+
+  async #countFree(type: string, { concurrency }: TypePolicy): Promise<number> {
+    if (concurrency === undefined) return Infinity;
+    // Set first, so that a task that ends during the read still causes another round.
+    this.#saturated.add(type);
+    const free = concurrency - ((await this.#deps.counts.current("running")).get(type)?.running ?? 0);
+    if (free > 0) this.#saturated.delete(type);
+    return free;
+  }
+
+  #wakeAfter(type: string, delay: number): void {
+    clearTimeout(this.#timers.get(type));
+    const wake = (): void => {
+      this.#timers.delete(type);
+      this.#wake(type);
+    };
+    this.#timers.set(type, setTimeout(wake, Math.max(delay, 1)).unref());
+  }
+}
+
+function admit({ admitted }: Round, gate: Gate, id: string): boolean {
+  if (gate.available === Infinity) return true;
+  const ids = admitted.get(gate) ?? new Set();
+  admitted.set(gate, ids);
+  if (ids.size < gate.available) ids.add(id);
+  return ids.has(id);
+}
+
+/** A window starts with the first claim after the previous one. One far in the future is from a clock that was set back. */
+function getWindow(stored: RateWindow | undefined, { rateLimit }: TypePolicy, now: number): RateWindow {
+  const period = rateLimit?.period ?? 0;
+  const isOpen = stored !== undefined && now < stored.start + period && now > stored.start - period - 5_000;
+  return isOpen ? stored : { start: now, claims: 0 };
+}

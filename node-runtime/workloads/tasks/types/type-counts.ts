@@ -1,0 +1,186 @@
+/**
+ * Counts the tasks of each type in memory, from a scan and a watch of the index keys, whose values are the types. Stored
+ * counters would drift whenever a node of an earlier release changed a task.
+ */
+import { EventEmitter, once } from "node:events";
+import { setImmediate } from "node:timers/promises";
+import { logFirstFailure, Loop } from "../../../common/loop.ts";
+import { StoreClosedError, StoreUnavailableError } from "../../../store/errors.ts";
+import type { WatchEvent } from "../../../store/store.ts";
+import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
+import type { TaskContext } from "../context.ts";
+import { duePrefix, getPrefixEnd, indexInterval, ledgerPrefix, policyPrefix, queuePrefix } from "../layout.ts";
+import { emptyLedger } from "../ledger.ts";
+import { type TaskStatus, taskStatuses } from "../task.ts";
+
+export type StatusCounts = Readonly<Record<TaskStatus, number>>;
+
+/** In scan order. Claims depend on the first two. */
+const indexes: readonly (readonly [TaskStatus, string])[] = [
+  ["running", duePrefix("expiry")],
+  ["pending", queuePrefix],
+  ["scheduled", duePrefix("retry")],
+  ["failed", duePrefix("failed")],
+  ["cancelled", duePrefix("cancelled")],
+  ["completed", duePrefix("completed")],
+];
+
+const keysPerPage = 1_000;
+const syncTimeoutMilliseconds = 5_000;
+
+/** Keys whose changes up to `revision` are covered by the scan. The revision is Infinity until they have been read. */
+interface ScanRange {
+  readonly start: string;
+  readonly end: string;
+  readonly revision: number;
+}
+
+interface Events {
+  /** Tasks may have become claimable; one type for each. Without types, changes may have been missed. */
+  queued: [types?: readonly string[]];
+  /** A running task of this type has ended. */
+  freed: [type: string];
+  progress: [];
+}
+
+export class TypeCounts extends EventEmitter<Events> {
+  readonly #deps: Pick<TaskContext, "localStore" | "log">;
+  readonly #counts = new Map<string, Record<TaskStatus, number>>();
+  /** The statuses whose index has been read to its end. */
+  readonly #scanned = new Set<TaskStatus>();
+  #ranges: ScanRange[] = [];
+  #pageRead: Promise<unknown> | undefined;
+  #revision = 0;
+  #loop: Loop | undefined;
+
+  constructor(deps: Pick<TaskContext, "localStore" | "log">) {
+    super();
+    this.setMaxListeners(0);
+    this.#deps = deps;
+  }
+
+  start(): void {
+    this.#loop ??= new Loop({
+      round: (signal) => this.#follow(signal),
+      onError: logFirstFailure(this.#deps.log, "the watch of the task queue failed; restarting it"),
+    });
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop?.close();
+  }
+
+  /** False until the first scan has ended. */
+  get isComplete(): boolean {
+    return this.#scanned.size === indexes.length;
+  }
+
+  /**
+   * Returns the counts by type, once they include every change that was acknowledged before the call. The map is live, so
+   * read it before the next `await`.
+   * @param needed the status that the caller reads; default: all
+   * @throws StoreUnavailableError
+   */
+  async current(needed?: TaskStatus): Promise<ReadonlyMap<string, StatusCounts>> {
+    this.start();
+    const isScanned = (): boolean => (needed === undefined ? this.isComplete : this.#scanned.has(needed));
+    await this.#waitFor(isScanned);
+    // Every change of a status writes a ledger.
+    const { entries } = await this.#deps.localStore.range({ prefix: ledgerPrefix, keysOnly: true });
+    const revision = Math.max(0, ...entries.map(({ modRevision }) => modRevision));
+    await this.#waitFor(() => isScanned() && this.#revision >= revision);
+    return this.#counts;
+  }
+
+  async #waitFor(isReached: () => boolean): Promise<void> {
+    if (isReached()) return;
+    const signal = AbortSignal.timeout(syncTimeoutMilliseconds);
+    while (!isReached()) {
+      await once(this, "progress", { signal }).catch(() => {
+        throw new StoreUnavailableError("the node is still counting the tasks of each type", "not-applied");
+      });
+    }
+  }
+
+  async #follow(stop: AbortSignal): Promise<number> {
+    const failed = new AbortController();
+    const signal = AbortSignal.any([stop, failed.signal]);
+    let scan: Promise<void> | undefined;
+    try {
+      const watch = this.#deps.localStore.watch({ ...indexInterval, previousValue: true, joined: true, signal });
+      for await (const { revision, events } of watch) {
+        // The first batch signals that the watch has started.
+        if (scan === undefined) this.emit("queued");
+        scan ??= this.#scan(signal).catch((error: unknown) => {
+          failed.abort(error);
+        });
+        // Whether a page contains an event is known only once it has been read.
+        while (this.#pageRead !== undefined) await this.#pageRead;
+        this.#apply(revision, events);
+      }
+      failed.signal.throwIfAborted();
+      return 0;
+    } catch (error) {
+      if (error instanceof StoreClosedError) return Infinity;
+      throw error;
+    } finally {
+      failed.abort();
+      await scan;
+      this.#scanned.clear();
+    }
+  }
+
+  async #scan(signal: AbortSignal): Promise<void> {
+    this.#counts.clear();
+    this.#ranges = indexes.map(([, prefix]) => ({ start: prefix, end: getPrefixEnd(prefix), revision: Infinity }));
+    for (const [status, prefix] of indexes) {
+      for (let start: string | undefined = prefix; start !== undefined;) {
+        // Yields to requests and to the watch.
+        await setImmediate(undefined, { signal });
+        const reading: Promise<string | undefined> = this.#readPage(status, start, getPrefixEnd(prefix));
+        this.#pageRead = reading;
+        start = await reading.finally(() => (this.#pageRead = undefined));
+      }
+      this.#scanned.add(status);
+      this.emit("progress");
+    }
+  }
+
+  /** @returns the start of the next page */
+  async #readPage(status: TaskStatus, start: string, end: string): Promise<string | undefined> {
+    const { entries, more, revision } = await this.#deps.localStore.range({ start, end, limit: keysPerPage });
+    for (const { value } of entries) this.#add(value, status, 1);
+    const next = more ? `${entries.at(-1)?.key ?? ""}\u0000` : undefined;
+    this.#ranges = this.#ranges.filter((range) => range.start !== start);
+    this.#ranges.push({ start, end: next ?? end, revision });
+    if (next !== undefined) this.#ranges.push({ start: next, end, revision: Infinity });
+    return next;
+  }
+
+  #apply(revision: number, events: readonly WatchEvent[]): void {
+    const queued: string[] = [];
+    for (const event of events) {
+      const key = getEventKey(event);
+      if (key.startsWith(policyPrefix)) queued.push(key.slice(policyPrefix.length));
+      const status = indexes.find(([, prefix]) => key.startsWith(prefix))?.[0];
+      if (status === undefined) continue;
+      if (status === "pending" && event.type === "put") queued.push(event.entry.value);
+      if (status === "running" && event.previous !== null) this.emit("freed", event.previous.value);
+      const at = getEventRevision(event);
+      if (this.#ranges.some((range) => at <= range.revision && key >= range.start && key < range.end)) continue;
+      if (event.previous !== null) this.#add(event.previous.value, status, -1);
+      if (event.type === "put") this.#add(event.entry.value, status, 1);
+    }
+    this.#revision = revision;
+    if (this.#ranges.length > 0) this.#ranges = this.#ranges.filter((range) => range.revision > revision);
+    this.emit("progress");
+    if (queued.length > 0) this.emit("queued", queued);
+  }
+
+  #add(type: string, status: TaskStatus, amount: 1 | -1): void {
+    let counts = this.#counts.get(type);
+    if (counts === undefined) this.#counts.set(type, (counts = { ...emptyLedger.counts }));
+    counts[status] += amount;
+    if (counts[status] === 0 && taskStatuses.every((each) => counts[each] === 0)) this.#counts.delete(type);
+  }
+}
