@@ -1,65 +1,13 @@
 import assert from "node:assert/strict";
-import { describe, it, type TestContext } from "node:test";
-import fastify, { type FastifyInstance } from "fastify";
-import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import { describe, it } from "node:test";
 import * as z from "zod";
-import { registerErrorHandlers } from "../../http/error-handlers.ts";
-import { acceptJson } from "../../http/json-body.ts";
 import { maintenanceResponse, ongoingOperationsResponse, operationsResponse } from "./operation-routes.ts";
 import { taskResponse } from "./route-common.ts";
 import { listResponse, statsResponse } from "./task-routes.ts";
-import { createNode, openTestStore } from "./testing/nodes.ts";
+import { assertRejected, call, claimOne, openApp, start } from "./testing/app.ts";
 import { heartbeatResponse } from "./worker-routes.ts";
 
-const start = Date.parse("2026-01-01T00:00:00Z");
 const unknownId = "0197a000-0000-7000-8000-000000000000";
-
-async function openApp(test: TestContext, options: Record<string, unknown> = {}) {
-  const clock = { time: start };
-  const { tasks } = createNode(await openTestStore(test), { tasks: options, now: () => clock.time });
-  const app: FastifyInstance = fastify();
-  app.setValidatorCompiler(validatorCompiler);
-  app.setSerializerCompiler(serializerCompiler);
-  acceptJson(app);
-  registerErrorHandlers(app);
-  const admin: string[] = [];
-  app.addHook("onRoute", ({ url, method, config }) => {
-    if (config?.access === "admin") admin.push(`${String(method)} ${url}`);
-  });
-  tasks.routes(app);
-  await app.ready();
-  test.after(() => app.close());
-  return { app, clock, tasks, admin };
-}
-
-interface TestResponse {
-  status: number;
-  body: Record<string, unknown>;
-  headers: Record<string, unknown>;
-}
-
-async function call(
-  app: FastifyInstance,
-  method: "GET" | "POST" | "DELETE",
-  url: string,
-  body?: object,
-): Promise<TestResponse> {
-  const response = await app.inject({ method, url, ...(body === undefined ? {} : { payload: body }) });
-  return { status: response.statusCode, body: response.json(), headers: response.headers };
-}
-
-async function claimOne(app: FastifyInstance, base = "/api/v1/tasks") {
-  const { body } = await call(app, "POST", `${base}/claim`, { worker_id: "worker-1" });
-  const { tasks } = z.object({ tasks: z.array(taskResponse).length(1) }).parse(body);
-  const [task] = tasks;
-  assert.ok(task?.claim);
-  return { id: task.id, token: task.claim.fencing_token, task };
-}
-
-function assertRejected(response: TestResponse, status: number, code: string): void {
-  assert.deepEqual([response.status, response.body["code"]], [status, code], JSON.stringify(response.body));
-  assert.match(String(response.headers["content-type"]), /^application\/problem\+json/);
-}
 
 for (const base of ["/api/tasks", "/api/v1/tasks"]) {
   describe(base, () => {
@@ -83,6 +31,7 @@ for (const base of ["/api/tasks", "/api/v1/tasks"]) {
         payload: { commit: "abc", steps: [1, null] },
         labels: { team: "a" },
         idempotency_key: null,
+        dead_letter_source: null,
         submitted_at: "2026-01-01T00:00:00.000Z",
         deadline: "2026-01-01T01:00:00.000Z",
         timeout_seconds: 90,
@@ -178,7 +127,11 @@ describe("rejections", () => {
 
     await call(app, "POST", base, { type: "build", idempotency_key: "k" });
     assert.equal((await call(app, "POST", base, { type: "build", idempotency_key: "k" })).status, 200);
-    assertRejected(await call(app, "POST", base, { type: "other", idempotency_key: "k" }), 409, "conflict");
+    assertRejected(
+      await call(app, "POST", base, { type: "build", priority: 1, idempotency_key: "k" }),
+      409,
+      "conflict",
+    );
     await call(app, "POST", base, { type: "build" });
     const full = await call(app, "POST", base, { type: "build" });
     assertRejected(full, 429, "queue-full");
@@ -294,7 +247,7 @@ describe("the Idempotency-Key header", () => {
       const again = await submit(header, more);
       assert.deepEqual([again.status, again.body["id"]], [200, first.body["id"]]);
     }
-    assertRejected(await submit(key, { type: "b" }), 409, "conflict");
+    assertRejected(await submit(key, { priority: 1 }), 409, "conflict");
   });
 
   it("is rejected if it is malformed, repeated or different from the body field", async (test) => {

@@ -1,0 +1,70 @@
+/** Test helpers: the workload's routes on a real embedded store, with a manual clock. */
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import fastify, { type FastifyInstance } from "fastify";
+import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import * as z from "zod";
+import { registerErrorHandlers } from "../../../http/error-handlers.ts";
+import { acceptJson } from "../../../http/json-body.ts";
+import { taskResponse } from "../route-common.ts";
+import { createNode, openTestStore } from "./nodes.ts";
+
+export const start = Date.parse("2026-01-01T00:00:00Z");
+
+/** @param options the `tasks` section of the config */
+export async function openApp(test: TestContext, options: Record<string, unknown> = {}) {
+  const clock = { time: start };
+  const store = await openTestStore(test);
+  const { tasks, metrics } = createNode(store, { tasks: options, now: () => clock.time });
+  const app: FastifyInstance = fastify();
+  app.setValidatorCompiler(validatorCompiler);
+  app.setSerializerCompiler(serializerCompiler);
+  acceptJson(app);
+  registerErrorHandlers(app);
+  // Stands in for a credential that is limited to types.
+  app.addHook("onRequest", (request, _reply, done) => {
+    const { "x-task-type": type } = request.headers;
+    if (type !== undefined) Object.assign(request, { holderLimits: { taskTypes: [type] } });
+    done();
+  });
+  const admin: string[] = [];
+  app.addHook("onRoute", ({ url, method, config }) => {
+    if (config?.access === "admin") admin.push(`${String(method)} ${url}`);
+  });
+  tasks.routes(app);
+  await app.ready();
+  test.after(() => app.close());
+  return { app, clock, store, tasks, metrics, admin };
+}
+
+interface TestResponse {
+  status: number;
+  body: Record<string, unknown>;
+  headers: Record<string, unknown>;
+}
+
+/** @param type limits the credential to this task type */
+export async function call(
+  app: FastifyInstance,
+  method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE",
+  url: string,
+  body?: object,
+  type?: string,
+): Promise<TestResponse> {
+  const headers = type === undefined ? {} : { "x-task-type": type };
+  const response = await app.inject({ method, url, headers, ...(body === undefined ? {} : { payload: body }) });
+  return { status: response.statusCode, body: response.json(), headers: response.headers };
+}
+
+export async function claimOne(app: FastifyInstance, base = "/api/v1/tasks", more: object = {}) {
+  const { body } = await call(app, "POST", `${base}/claim`, { worker_id: "worker-1", ...more });
+  const { tasks } = z.object({ tasks: z.array(taskResponse).length(1) }).parse(body);
+  const [task] = tasks;
+  assert.ok(task?.claim);
+  return { id: task.id, token: task.claim.fencing_token, task };
+}
+
+export function assertRejected(response: TestResponse, status: number, code: string): void {
+  assert.deepEqual([response.status, response.body["code"]], [status, code], JSON.stringify(response.body));
+  assert.match(String(response.headers["content-type"]), /^application\/problem\+json/);
+}
