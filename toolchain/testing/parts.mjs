@@ -116,6 +116,12 @@ export const parts = {
     debian: ["iproute2"],
     ownNetwork: true,
   },
+  tasks: {
+    folders: ["node-runtime/workloads/tasks", "schema/workloads/tasks", "docs/workers.md", "docs/task-management.md"],
+    needs: ["etcd"],
+    debian: ["curl", "jq"],
+    prepare: "test/procedures/old-release.ts",
+  },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
     needs: ["etcd", "ollama", "llama-server"],

@@ -9,7 +9,7 @@ export function tasksDashboard(context: DashboardContext): DashboardDefinition {
     name: "tasks",
     title: "Tasks",
     description: "Task queue depth, throughput, latency and failures.",
-    rows: [queueRow(context), flowRow(context), latencyRow(context), failureRow(context)],
+    rows: [queueRow(context), flowRow(context), typeRow(context), latencyRow(context), failureRow(context)],
   };
 }
 
@@ -95,6 +95,37 @@ function flowRow({ metrics: { tasks }, select: { nodes, selected } }: DashboardC
   };
 }
 
+function typeRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): Row {
+  return {
+    title: "Types",
+    panels: [
+      timeSeries("Pending tasks by type", {
+        description: "Held tasks are those of paused types and dead-letter queues.",
+        unit: units.count,
+        queries: [
+          maxBy(nodes(tasks.byType, { status: "=pending" }), "type"),
+          { expression: maximum(nodes(tasks.held)), legend: "(held)" },
+        ],
+      }),
+      timeSeries("Oldest pending task by type", {
+        description: "How long the oldest pending task of each type has waited.",
+        unit: units.seconds,
+        queries: [maxBy(nodes(tasks.oldestPending), "type")],
+      }),
+      timeSeries("Completions by type", {
+        description: "Tasks completed per second.",
+        unit: units.perSecond,
+        queries: [sumBy(rate(nodes(tasks.transitions, { action: "=complete" })), "type")],
+      }),
+      timeSeries("Missed cron slots", {
+        description: "How often per second a schedule dropped missed slots.",
+        unit: units.perSecond,
+        queries: [{ expression: sum(rate(nodes(tasks.missedSlots))), legend: "missed" }],
+      }),
+    ],
+  };
+}
+
 function latencyRow({ metrics: { tasks }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
   return {
     title: "Latency",
@@ -128,7 +159,13 @@ function failureRow({ metrics: { tasks }, select: { nodes, selected } }: Dashboa
       timeSeries("Permanently failed tasks", {
         description: "Per second, by reason.",
         unit: units.perSecond,
-        queries: ratesBy(tasks.failed, "reason", ["error", "claim-expired", "deadline-exceeded"]),
+        queries: ratesBy(tasks.failed, "reason", [
+          "error",
+          "claim-expired",
+          "deadline-exceeded",
+          "result-too-large",
+          "dead-letter",
+        ]),
         alerts: ["TasksFailing"],
       }),
       timeSeries("Rejected submissions", {

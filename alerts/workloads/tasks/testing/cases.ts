@@ -50,6 +50,7 @@ export const taskCases: CasesOf<"tasks"> = ({ node, metrics }) => {
       silent: [
         { about: "one claim in 10 minutes", series: idle("5x30", "3x9 4x9 5x9", "0x30"), at: "20m" },
         { about: "maintenance", series: idle("5x30", "3x30", "1x30"), at: "20m" },
+        { about: "paused", series: { ...idle("5x30", "3x30", "0x30"), [node(names.held)]: "5x30" }, at: "20m" },
         { about: "no tasks", series: idle("0x30", "3x30", "0x30"), at: "20m" },
       ],
     },

@@ -32,6 +32,39 @@ test("the commands take a task from its submission to its result", async (t) => 
   assert.equal((body["tasks"] as unknown[]).length, 1);
 });
 
+test("the commands of docs/task-management.md succeed", async (t) => {
+  const node = await startTestNode(t);
+  const text = await readFile(new URL("../../docs/task-management.md", import.meta.url), "utf8");
+  const commands = [...text.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map((match) => match[1]).join("");
+  await promisify(execFile)("bash", [
+    "-euo",
+    "pipefail",
+    "-c",
+    commands.replaceAll("localhost:8080", new URL(node.url).host),
+  ]);
+  const { body } = await call(node.url, "/api/task-types/email");
+  assert.partialDeepStrictEqual(body, { counts: { pending: 2, scheduled: 2 }, concurrency: 10, paused: false });
+});
+
+test("the worker runs a task with an oversized result once, and records the cause", async (t) => {
+  const node = await startTestNode(t);
+  const file = join(folderFor(t), "worker.ts");
+  await writeFile(file, block("ts").replace(/return \{ file: .*/, 'return "x".repeat(task.payload.month * 1e8);'));
+  const worker = spawn(process.execPath, [file, node.url], { stdio: "ignore" });
+  t.after(() => worker.kill("SIGKILL"));
+  // Above tasks.max_result_size, and above api.body_limit.
+  for (const month of [0.003, 0.2]) {
+    const { id } = (
+      await call(node.url, "/api/tasks", { method: "POST", body: { type: "report", payload: { month } } })
+    ).body;
+    const task = await until("the task has failed", 30_000, async () => {
+      const { body } = await call(node.url, `/api/tasks/${String(id)}`);
+      return body["status"] === "failed" ? body : undefined;
+    });
+    assert.partialDeepStrictEqual(task, { attempts: 1, error: { reason: "result-too-large" } });
+  }
+});
+
 test("the worker processes tasks and finishes its current ones on SIGTERM", async (t) => {
   const node = await startTestNode(t);
   const folder = folderFor(t);
