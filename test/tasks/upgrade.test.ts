@@ -74,9 +74,10 @@ test("tasks of e01566e1 keep working during a rolling update and a rollback", as
   await restart(first, "new");
   const pause = (type: string) => running.request(first.id, `/api/task-types/${type}/pause`, { method: "POST" });
   assert.partialDeepStrictEqual(await pause("stored"), { status: 503, body: { code: "upgrade-in-progress" } });
-  // An old node deletes the task of a second type without releasing the key of the first.
+  // An old node rewrites a task whose idempotency key is scoped by its type.
   const other = await viaFirst.submit({ ...submission("pending"), type: "other" });
-  await viaThird.request("POST", `tasks/${other.id}/purge`);
+  await viaThird.request("POST", `tasks/${other.id}/cancel`);
+  assert.equal((await viaFirst.submit({ ...submission("pending"), type: "other" })).id, other.id);
   await viaFirst.submit({ type: "delayed", delay_seconds: 1 });
   const [delayed] = await viaThird.claim("delayed", { wait_seconds: 8 });
   assert.ok(delayed);
