@@ -97,6 +97,28 @@ describe("an oversized report", () => {
     assert.partialDeepStrictEqual(smaller.body, { status: "completed", error: null });
   });
 
+  it("of a stale worker does not affect the current attempt", async (test) => {
+    const { app, clock, tasks } = await openApp(test);
+    const { id, token: stale, read } = await run(app, {}, "heartbeat", {});
+    const result = "x".repeat(2_000_000);
+    const endAttempt = async (reports: (token: number) => object[]) => {
+      const { token } = await claimOne(app);
+      for (const report of reports(token)) await call(app, "POST", `${base}/${id}/complete`, report);
+      clock.time += 30_000;
+      await tasks.sweeper.sweep();
+      return read();
+    };
+    await call(app, "POST", `${base}/${id}/release`, { fencing_token: stale });
+    const reports = [
+      { fencing_token: stale, result },
+      { result, fencing_token: stale },
+    ];
+    assert.partialDeepStrictEqual(await endAttempt(() => reports), { status: "pending" });
+    assert.partialDeepStrictEqual(await endAttempt((token) => [{ fencing_token: token, result }]), {
+      error: { reason: "result-too-large" },
+    });
+  });
+
   it("of an error is shortened, also beside the largest payload", async (test) => {
     const { app, clock, tasks } = await openApp(test, { max_payload_size: "1Mi" });
     const fail = async (submission: object, report: object) =>
@@ -114,10 +136,11 @@ describe("an oversized report", () => {
     );
     assertRejected(await call(app, "POST", base, { type: "a", payload: "x".repeat(1_048_400) }), 413, "body-too-large");
 
-    const unread = await run(app, { max_attempts: 1 }, "fail", { error: "x".repeat(2_000_000) });
+    const unread = await run(app, {}, "fail", { error: "x".repeat(2_000_000) });
     clock.time += 30_000;
     await tasks.sweeper.sweep();
     assert.partialDeepStrictEqual(await unread.read(), {
+      status: "failed",
       error: { reason: "error", message: "the worker's error report exceeded api.body_limit" },
     });
   });

@@ -3,8 +3,8 @@ import type { HealthCheck } from "../../common/health-check.ts";
 import type { TaskComponents } from "./index.ts";
 import type { TaskContext } from "./context.ts";
 import { dueEnd, duePrefix, type LocatedTask } from "./layout.ts";
-import { emptyLedger, keptRecords } from "./ledger.ts";
-import { claimBody, formatTime } from "./task.ts";
+import { keptRecords } from "./ledger.ts";
+import { claimBody, formatTime, taskStatuses } from "./task.ts";
 
 /** Returns how long the oldest pending task has waited, or null if there is none. */
 export async function getPendingSeconds({ reader, now }: TaskContext, type?: string): Promise<number | null> {
@@ -12,22 +12,31 @@ export async function getPendingSeconds({ reader, now }: TaskContext, type?: str
   return oldest === null ? null : Math.max(0, now() - oldest.task.queuedAt) / 1000;
 }
 
-/** Returns cluster-wide counts for the API, the status page and the health checks. */
-export async function statsBody(deps: TaskContext, type?: string): Promise<Record<string, unknown>> {
-  const [{ counts: all, totals, log }, pendingSeconds] = await Promise.all([
+/**
+ * Returns cluster-wide counts for the API, the status page and the health checks.
+ * @param types empty means all types
+ */
+export async function statsBody(deps: TaskContext, types: readonly string[] = []): Promise<Record<string, unknown>> {
+  const [{ counts: all, totals, log }, ...ages] = await Promise.all([
     deps.ledgers.sum(),
-    getPendingSeconds(deps, type),
+    ...(types.length === 0 ? [undefined] : types).map((type) => getPendingSeconds(deps, type)),
   ]);
-  const counts = type === undefined ? all : ((await deps.counts.current()).get(type) ?? emptyLedger.counts);
+  const counts = { ...all };
+  if (types.length > 0) {
+    const current = await deps.counts.current();
+    for (const status of taskStatuses)
+      counts[status] = types.reduce((sum, type) => sum + (current.get(type)?.[status] ?? 0), 0);
+  }
+  const known = ages.filter((age) => age !== null);
   const { maxQueued, retention } = deps.settings();
   return {
-    counts: { ...counts },
+    counts,
     total: Object.values(counts).reduce((sum, count) => sum + count, 0),
     totals,
     queue: {
       depth: counts.pending + counts.scheduled,
       limit: maxQueued,
-      oldest_pending_seconds: pendingSeconds,
+      oldest_pending_seconds: known.length === 0 ? null : Math.max(...known),
     },
     operations_log: { entries: keptRecords(log), limit: retention.maxOperations },
   };

@@ -7,6 +7,7 @@ import { encodeTask, idempotencyKey, type LocatedTask, maintenanceKey } from "./
 import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
 import { retryOnConflict, taskProblem } from "./problems.ts";
 import { createIdGenerator, type Idempotency } from "./task.ts";
+import { withoutContents } from "./task-reader.ts";
 import { submit, type Submission } from "./transitions.ts";
 
 export interface Submitted {
@@ -57,7 +58,14 @@ export class Submitter {
    */
   async submitAll(submissions: readonly Submission[], actor: string): Promise<Submitted[]> {
     for (const submission of submissions) this.#assertSize(submission);
-    const lookups = await Promise.all(submissions.map((submission) => this.#lookUp(submission)));
+    const lookups: Lookup[] = [];
+    // Earlier tasks are read with their payloads and results.
+    for (let first = 0; first < submissions.length; first += 32) {
+      const step = await Promise.all(submissions.slice(first, first + 32).map((each) => this.#lookUp(each)));
+      lookups.push(
+        ...step.map((each) => (each.earlier === undefined ? each : { earlier: withoutContents(each.earlier) })),
+      );
+    }
     await this.#deps.ledgers.refresh();
     this.assertCapacity(lookups.filter(({ earlier }) => earlier === undefined).length);
     const outcomes = await Promise.allSettled(

@@ -175,7 +175,7 @@ function isConsistent({ task, claim }: LocatedTask): boolean {
 }
 
 /** Clones the error details, because a substring keeps its entire source string in memory. */
-function withoutContents(located: LocatedTask): LocatedTask {
+export function withoutContents(located: LocatedTask): LocatedTask {
   const { task } = located;
   const error = task.error === null ? null : structuredClone(task.error);
   return { ...located, task: { ...task, payload: jsonNull, result: jsonNull, error } };

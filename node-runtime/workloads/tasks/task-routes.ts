@@ -128,8 +128,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     },
     async (request, reply) => {
       const { type } = request.query;
-      if (type !== undefined) resolveRequestedTypes(request, [type]);
-      return sendJson(reply, await statsBody(deps, type));
+      const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
+      return sendJson(reply, await statsBody(deps, [...new Set(types)]));
     },
   );
   app.get(

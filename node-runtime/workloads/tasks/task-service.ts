@@ -73,14 +73,10 @@ export class TaskService {
     }
   }
 
-  /** @param token undefined if the request's body was not read; the current claim is then assumed */
-  async recordRejectedReport(
-    id: string,
-    token: number | undefined,
-    report: NonNullable<Claim["rejectedReport"]>,
-  ): Promise<void> {
+  /** Remembers the cause, in case the worker sends no other report. */
+  async recordRejectedReport(id: string, token: number, report: NonNullable<Claim["rejectedReport"]>): Promise<void> {
     await this.#changeClaim(id, (located) => {
-      const claim = transitions.requireClaim(located, token ?? located.claim?.token ?? 0);
+      const claim = transitions.requireClaim(located, token);
       return {
         ...claim,
         rejectedReport: claim.rejectedReport?.reason === "result-too-large" ? claim.rejectedReport : report,

@@ -98,6 +98,8 @@ export interface Task {
   readonly endedClaim: EndedClaim | null;
   /** Set if the task was sent as a message. Its payload then has the message's body and attributes. */
   readonly message?: { readonly sender: string; readonly firstClaimedAt?: number };
+  /** When a retry or a redrive last reset its attempts. */
+  readonly restartedAt?: number;
   /** Set while the task is in a dead-letter queue: its previous type, and its attempts at the time of the move. */
   readonly deadLetter?: { readonly source: string; readonly attempts: number } | undefined;
 }
@@ -126,6 +128,11 @@ export interface Claim {
 export interface TaskState {
   readonly task: Task;
   readonly claim: Claim | null;
+}
+
+/** Returns the time from which the retention of a message queue counts. */
+export function getEnqueueTime({ restartedAt, submittedAt }: Task): number {
+  return restartedAt ?? submittedAt;
 }
 
 export function isFinal(status: TaskStatus | DueKind): status is FinalStatus {

@@ -178,8 +178,9 @@ export function expire(state: TaskState, now: number): Transition | null {
   const { task, claim: activeClaim } = state;
   if (activeClaim === null || activeClaim.expiresAt > now) return null;
   const error = getExpiryError(task, activeClaim);
+  // A rejected error report may have said that the task is not retryable.
   const isLastAttempt =
-    hasRejectedResult(activeClaim) || (task.attempts >= task.maxAttempts && !isPast(task.deadline, now));
+    activeClaim.rejectedReport !== undefined || (task.attempts >= task.maxAttempts && !isPast(task.deadline, now));
   const next: Task = isLastAttempt
     ? { ...task, status: "failed", error, finishedAt: now }
     : requeue({ ...task, error }, now);
@@ -204,7 +205,7 @@ export function deadLetter({ task }: TaskState, type: string, deadline: number |
 
 /** Moves a pending task out of a dead-letter queue, and resets its attempts. */
 export function redrive({ task }: TaskState, type: string, deadline: number | null, now: number): Transition {
-  const moved = { ...task, type, deadline, deadLetter: undefined, attempts: 0, error: null };
+  const moved = { ...task, type, deadline, deadLetter: undefined, restartedAt: now, attempts: 0, error: null };
   return { action: "redrive", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 
@@ -241,6 +242,7 @@ export function retry(state: TaskState, deadline: number | null | undefined, now
   const reset: Task = {
     ...task,
     ...moved,
+    restartedAt: now,
     deadline: until,
     attempts: 0,
     finishedAt: null,

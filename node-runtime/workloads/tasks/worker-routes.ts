@@ -1,5 +1,5 @@
 /** Worker routes for tasks: claim, heartbeat, complete, fail, release. */
-import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
+import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
@@ -15,8 +15,9 @@ import {
   toMilliseconds,
   typeName,
 } from "./route-common.ts";
+import { recordOversizedReport } from "./oversized-reports.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
-import { claimBody, taskBody, type TaskError } from "./task.ts";
+import { claimBody, taskBody } from "./task.ts";
 
 const leaseSeconds = z.number().min(1).max(43_200).optional();
 
@@ -177,20 +178,4 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       return sendJson(reply, taskBody(located, true));
     },
   );
-}
-
-/** A body above `api.body_limit` never reaches the handler. Without this hook, the cause would be a missed heartbeat. */
-function recordOversizedReport({ service, reader }: TaskComponents, reason: TaskError["reason"], subject: string) {
-  return async (request: FastifyRequest, _reply: FastifyReply, error: Error): Promise<void> => {
-    if (!(error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)) return;
-    const message = `the worker's ${subject} exceeded api.body_limit`;
-    try {
-      const { task } = await reader.get(taskParams.parse(request.params).id);
-      resolveRequestedTypes(request, [task.type]);
-      await service.recordRejectedReport(task.id, undefined, { reason, message });
-    } catch (cause) {
-      // The response is 413 in any case.
-      request.log.debug({ err: cause }, "an oversized report was not recorded");
-    }
-  };
 }

@@ -97,6 +97,9 @@ export class Scheduler {
     const stored = await schedules.find(id);
     if (stored === null || stored.schedule.paused || stored.guard.revision !== this.#plans.get(id)?.revision) return;
     const { schedule, guard } = stored;
+    // Catching up is expensive, and would be repeated at each check while the queue is full.
+    await ledgers.refresh();
+    submitter.assertCapacity(1);
     const step = planStep(schedule, schedule.progress, since, now());
     if (step === undefined) return;
     const { slot, dropsSlots, progress } = step;
@@ -107,8 +110,6 @@ export class Scheduler {
     if (slot === undefined || taskId === undefined || (await reader.find(taskId)) !== null) {
       outcome = await committer.commit({ guards: [guard], operations: [putSchedule(advanced)], records: [] });
     } else {
-      await ledgers.refresh();
-      submitter.assertCapacity(1);
       outcome = await writer.write(null, submit(taskId, this.#createSubmission(schedule, slot), now()), {
         actor: `schedule ${schedule.name}`,
         guards: [guard, notInMaintenance, { key: taskKey(taskId), target: "createRevision", revision: 0 }],

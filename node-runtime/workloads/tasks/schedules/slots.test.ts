@@ -32,6 +32,26 @@ it("a daily slot fires once on the days when daylight saving time starts and end
   assert.equal(simulate({ ...timing, cron: "0 * * * *" }, every10Minutes("2027-10-30T23:00", 5)).length, 4);
 });
 
+it("so does each slot of an expression with several hours, also where the change is not one hour at night", () => {
+  for (const [cron, timeZone, from, slots] of [
+    ["30 2,14 * * *", "Europe/Berlin", "2027-03-27T23:00", ["01:00"]],
+    ["0,30 2,3 * * *", "Europe/Berlin", "2027-03-27T23:00", ["01:00", "01:30"]],
+    ["30 1-3 * * *", "Europe/Berlin", "2027-10-30T23:00", ["23:30", "00:30", "02:30"]],
+    ["30 */2 * * *", "Europe/Berlin", "2027-10-30T23:00", ["00:30", "03:30"]],
+    ["@daily", "America/Santiago", "2027-09-05T02:00", ["04:00"]],
+    ["45 1 * * *", "Australia/Lord_Howe", "2027-04-03T13:00", ["14:45"]],
+    ["15 * * * *", "Australia/Lord_Howe", "2027-04-03T13:00", ["13:15", "14:15", "15:45", "16:45", "17:45"]],
+    ["0 0 * * * *", "America/New_York", "2027-03-14T05:00", ["06:00", "07:00", "08:00", "09:00"]],
+  ] as const) {
+    const fired = simulate({ cron, timeZone }, every10Minutes(from, 5));
+    assert.deepEqual(
+      fired.map((slot) => slot.slice(11)),
+      slots,
+      `${cron} ${timeZone}`,
+    );
+  }
+});
+
 it("missed slots follow the policy", () => {
   const times = ["2027-01-01T00:30", "2027-01-01T03:30", "2027-01-01T04:00:59"];
   const hours = (missedSlots: Timing["missedSlots"]) =>

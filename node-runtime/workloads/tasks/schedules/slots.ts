@@ -1,5 +1,5 @@
 /** Decides which slots of a cron schedule fire. Pure. */
-import { Cron } from "croner";
+import { getOffsets, parseCron, type SlotFinder } from "./cron.ts";
 
 export const missedSlotPolicies = ["latest", "skip", "all"] as const;
 
@@ -40,7 +40,7 @@ const maxClosedPeriods = 8;
 /** Returns why the timing is not valid, or undefined. */
 export function validateTiming(timing: Timing, now: number): string | undefined {
   try {
-    new Intl.DateTimeFormat("en", { timeZone: timing.timeZone }).format();
+    getOffsets(timing.timeZone);
   } catch {
     return `time_zone must be an IANA name such as Europe/Berlin, got ${JSON.stringify(timing.timeZone)}`;
   }
@@ -81,13 +81,11 @@ export function planStep(timing: Timing, { cursor, closed }: Progress, since: nu
   return { slot, dropsSlots: slot !== first, progress: { cursor: slot, closed: addPeriod(closed, period) } };
 }
 
-type SlotFinder = (after: number) => number | undefined;
-
 function createSlotFinder({ cron, timeZone }: Timing, closed: readonly Period[]): SlotFinder {
-  const pattern = new Cron(cron, { paused: true, ...(timeZone === "UTC" ? { utcOffset: 0 } : { timezone: timeZone }) });
+  const findSlot = parseCron(cron, timeZone);
   return (after) => {
     for (let time = after; ;) {
-      const slot = pattern.nextRun(new Date(time))?.getTime();
+      const slot = findSlot(time);
       const period = closed.find(([first, last]) => slot !== undefined && slot >= first && slot <= last);
       if (period === undefined) return slot;
       time = period[1];

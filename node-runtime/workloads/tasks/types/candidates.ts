@@ -4,6 +4,7 @@
  * The limits are exact across nodes. Only a claim raises the number of running tasks, and each claim of a limited type writes
  * the type's gate key. A claim that guards this key therefore commits only if no other one has since the count was taken.
  */
+import type { Entry } from "../../../store/store.ts";
 import type { Guard, SharedWrite } from "../committer.ts";
 import type { TaskContext } from "../context.ts";
 import { followUpRead } from "../follow-up-reads.ts";
@@ -17,6 +18,8 @@ const maxLimitedClaims = 20;
 
 /** Maximum number of types whose queues are read at once for a claim of any type. */
 const typesPerStep = 128;
+
+const countsRetryMilliseconds = 200;
 
 /** What the claims of one type need in one round. */
 interface Gate {
@@ -74,40 +77,56 @@ export class CandidateReader {
     const round: Round = { gates: new Map(), admitted: new Map() };
     const heads = await Promise.all(
       [...queues].map(async (prefix) => {
-        const { candidates, isBlocked } = await this.#readQueue(prefix, round);
-        return [prefix, isBlocked && prefix === queuePrefix ? await this.#readEachType(round) : candidates] as const;
+        const { entries, more } = await this.#deps.store.range({ prefix, limit: candidatesPerQueue });
+        const candidates = await this.#admit(entries, round, prefix === queuePrefix);
+        // Tasks that cannot be claimed may hide those of other types.
+        const isBlocked = prefix === queuePrefix && more && candidates.length < entries.length;
+        return [prefix, (isBlocked ? await this.#readEachType(round, entries) : undefined) ?? candidates] as const;
       }),
     );
     return new Map(heads.filter(([, candidates]) => candidates.length > 0));
   }
 
-  /** `isBlocked`: tasks that cannot be claimed may hide others further back. */
-  async #readQueue(prefix: string, round: Round): Promise<{ candidates: Candidate[]; isBlocked: boolean }> {
-    const { entries, more } = await this.#deps.store.range({ prefix, limit: candidatesPerQueue });
+  async #admit(entries: readonly Entry[], round: Round, forAnyType: boolean): Promise<Candidate[]> {
     const types = [...new Set(entries.map(({ value }) => value))];
-    const gates = new Map(
-      (await Promise.all(types.map((type) => this.#getGate(type, round)))).map((gate) => [gate.type, gate]),
-    );
-    const candidates: Candidate[] = [];
-    for (const { key, value } of entries) {
-      const gate = gates.get(value);
+    const gates = await Promise.all(types.map((type) => this.#getGate(type, round)));
+    return entries.flatMap(({ key, value }) => {
+      const gate = gates[types.indexOf(value)];
+      if (gate === undefined || (forAnyType && gate.policy.queue?.isDeadLetterQueue)) return [];
       const id = getTaskIdFromKey(key);
-      if (gate !== undefined && admit(round, gate, id)) candidates.push({ id, order: queueOrder(key), gate });
-    }
-    return { candidates, isBlocked: more && candidates.length < entries.length };
+      return reserve(round, gate, id) ? [{ id, order: queueOrder(key), gate }] : [];
+    });
   }
 
-  /** Merges the queues of the types. If there are very many, they take turns, so priorities apply only within a step. */
-  async #readEachType(round: Round): Promise<Candidate[]> {
-    const counts = await this.#deps.counts.current("pending");
-    const types = [...counts].flatMap(([type, { pending }]) => (pending > 0 ? [type] : []));
+  /**
+   * Merges the queues of the types. If there are very many, they take turns, so priorities apply only within a step.
+   * @returns undefined if the types are not known yet
+   */
+  async #readEachType(round: Round, [head]: readonly Entry[]): Promise<Candidate[] | undefined> {
+    const { counts, store } = this.#deps;
+    const current = await counts.peek("pending");
+    if (current === undefined) {
+      this.#wakeAfter(head?.value ?? "", countsRetryMilliseconds);
+      return undefined;
+    }
+    const types = [...current].flatMap(([type, { pending }]) => (pending > 0 ? [type] : []));
     this.#rotation = (this.#rotation + typesPerStep) % Math.max(types.length, 1);
     types.push(...types.splice(0, this.#rotation));
+    const limit = types.length > 8 ? 4 : candidatesPerQueue;
     for (let first = 0; first < types.length; first += typesPerStep) {
-      const step = types.slice(first, first + typesPerStep);
-      const heads = await Promise.all(step.map((type) => this.#readQueue(typeQueuePrefix(type), round)));
-      const found = heads.flatMap(({ candidates }) => candidates).sort((a, b) => (a.order < b.order ? -1 : 1));
-      if (found.length > 0) return found.slice(0, candidatesPerQueue);
+      const heads = await Promise.all(
+        types.slice(first, first + typesPerStep).map(async (type) => {
+          const { entries, more } = await store.range({ prefix: typeQueuePrefix(type), limit, ...followUpRead });
+          const candidates = await this.#admit(entries, round, true);
+          return { candidates, end: more && candidates.length === limit ? candidates.at(-1)?.order : undefined };
+        }),
+      );
+      // Beyond the end of a truncated head, better tasks may be unread.
+      const [end] = heads.flatMap((each) => each.end ?? []).sort();
+      const found = heads
+        .flatMap(({ candidates }) => candidates)
+        .filter(({ order }) => end === undefined || order <= end);
+      if (found.length > 0) return found.sort((a, b) => (a.order < b.order ? -1 : 1)).slice(0, candidatesPerQueue);
     }
     return [];
   }
@@ -142,7 +161,9 @@ export class CandidateReader {
     if (concurrency === undefined) return Infinity;
     // Set first, so that a task that ends during the read still causes another round.
     this.#saturated.add(type);
-    const free = concurrency - ((await this.#deps.counts.current("running")).get(type)?.running ?? 0);
+    const counts = await this.#deps.counts.peek("running");
+    if (counts === undefined) this.#wakeAfter(type, countsRetryMilliseconds);
+    const free = counts === undefined ? 0 : concurrency - (counts.get(type)?.running ?? 0);
     if (free > 0) this.#saturated.delete(type);
     return free;
   }
@@ -157,7 +178,7 @@ export class CandidateReader {
   }
 }
 
-function admit({ admitted }: Round, gate: Gate, id: string): boolean {
+function reserve({ admitted }: Round, gate: Gate, id: string): boolean {
   if (gate.available === Infinity) return true;
   const ids = admitted.get(gate) ?? new Set();
   admitted.set(gate, ids);

@@ -95,6 +95,27 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
     assert.equal((await waiting).flat().length, 2);
   });
 
+  it("do not delay other types while the counts are unavailable", async (test) => {
+    const { one } = await setUp(test, { concurrency: 1 }, 1);
+    await one.counts.stop();
+    await one.service.submit({ type: "b" }, "test");
+    assert.deepEqual(
+      (await Promise.all([claim(one, ["a"]), claim(one, ["b"])])).map(({ length }) => length),
+      [0, 1],
+    );
+  });
+
+  it("keep the order of many types behind a paused one", async (test) => {
+    const { one } = await setUp(test, { paused: true }, 70);
+    const submissions = Array.from({ length: 30 }, (_, n) => ({ type: n < 10 ? "b" : `c${n}`, priority: 0 }));
+    const submitted = await Promise.all(submissions.map((each) => one.service.submit(each, "test")));
+    const getId = ({ task }: LocatedTask) => task.id;
+    assert.deepEqual(
+      (await claim(one, [], 30)).map(getId),
+      submitted.map(({ located }) => getId(located)),
+    );
+  });
+
   it("cannot be set while a node would ignore them", async (test) => {
     const old = { nodeId: "old", isMember: true, isReachable: true, apiUrl: undefined, region: undefined };
     const { policies } = createNode(await openTestStore(test), { otherNodes: () => [old] }).tasks;
@@ -131,7 +152,8 @@ describe("the counts of a type", { timeout: 60_000 }, () => {
     clock.time += 4_000;
     const limits = { concurrency: 2, rate_limit: { limit: 5, period_seconds: 60 } };
     await call(app, "PATCH", "/api/task-types/t9", limits, "t9");
-    const { body } = await call(app, "POST", "/api/task-types/t9/pause");
+    await call(app, "POST", "/api/task-types/t9/pause");
+    const { body } = await call(app, "GET", "/api/task-types/t9");
     const counts = { pending: 1, running: 0, scheduled: 1, completed: 0, failed: 0, cancelled: 0 };
     assert.deepEqual(body, { type: "t9", counts, oldest_pending_seconds: 4, paused: true, ...limits });
     assert.deepEqual((await call(app, "GET", "/api/task-types", undefined, "t9")).body, {
@@ -139,6 +161,7 @@ describe("the counts of a type", { timeout: 60_000 }, () => {
       next_cursor: null,
     });
     assert.deepEqual((await call(app, "GET", "/api/tasks/stats?type=t9")).body["counts"], counts);
+    assert.deepEqual((await call(app, "GET", "/api/tasks/stats", undefined, "t9")).body["counts"], counts);
     assertRejected(await call(app, "POST", "/api/task-types/t9/resume", undefined, "t1"), 403, "forbidden");
     assertRejected(await call(app, "GET", "/api/tasks/stats?type=t9", undefined, "t1"), 403, "forbidden");
     assertRejected(await call(app, "PATCH", "/api/task-types/t9", { concurrency: 0 }), 400, "invalid-request");

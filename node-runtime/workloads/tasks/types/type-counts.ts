@@ -26,7 +26,6 @@ const indexes: readonly (readonly [TaskStatus, string])[] = [
 ];
 
 const keysPerPage = 1_000;
-const syncTimeoutMilliseconds = 5_000;
 
 /** Keys whose changes up to `revision` are covered by the scan. The revision is Infinity until they have been read. */
 interface ScanRange {
@@ -75,26 +74,32 @@ export class TypeCounts extends EventEmitter<Events> {
     return this.#scanned.size === indexes.length;
   }
 
+  /** Like {@link current}, for callers that hold up others. Returns undefined instead of waiting for a scan or a slow watch. */
+  async peek(needed: TaskStatus): Promise<ReadonlyMap<string, StatusCounts> | undefined> {
+    this.start();
+    return this.#scanned.has(needed) ? this.current(needed, 1_000).catch(() => undefined) : undefined;
+  }
+
   /**
    * Returns the counts by type, once they include every change that was acknowledged before the call. The map is live, so
    * read it before the next `await`.
-   * @param needed the status that the caller reads; default: all
+   * @param needed the last status in scan order that the caller reads; default: all
    * @throws StoreUnavailableError
    */
-  async current(needed?: TaskStatus): Promise<ReadonlyMap<string, StatusCounts>> {
+  async current(needed?: TaskStatus, timeout = 5_000): Promise<ReadonlyMap<string, StatusCounts>> {
     this.start();
     const isScanned = (): boolean => (needed === undefined ? this.isComplete : this.#scanned.has(needed));
-    await this.#waitFor(isScanned);
+    await this.#waitFor(isScanned, timeout);
     // Every change of a status writes a ledger.
     const { entries } = await this.#deps.localStore.range({ prefix: ledgerPrefix, keysOnly: true });
     const revision = Math.max(0, ...entries.map(({ modRevision }) => modRevision));
-    await this.#waitFor(() => isScanned() && this.#revision >= revision);
+    await this.#waitFor(() => isScanned() && this.#revision >= revision, timeout);
     return this.#counts;
   }
 
-  async #waitFor(isReached: () => boolean): Promise<void> {
+  async #waitFor(isReached: () => boolean, timeout: number): Promise<void> {
     if (isReached()) return;
-    const signal = AbortSignal.timeout(syncTimeoutMilliseconds);
+    const signal = AbortSignal.timeout(timeout);
     while (!isReached()) {
       await once(this, "progress", { signal }).catch(() => {
         throw new StoreUnavailableError("the node is still counting the tasks of each type", "not-applied");
@@ -164,6 +169,9 @@ export class TypeCounts extends EventEmitter<Events> {
       if (key.startsWith(policyPrefix)) queued.push(key.slice(policyPrefix.length));
       const status = indexes.find(([, prefix]) => key.startsWith(prefix))?.[0];
       if (status === undefined) continue;
+      // etcd omits a previous value that has been compacted. The error causes a new scan.
+      if (event.previous === null && (event.type === "delete" || event.entry.version > 1))
+        throw new Error(`the watch did not report the previous value of ${key}`);
       if (status === "pending" && event.type === "put") queued.push(event.entry.value);
       if (status === "running" && event.previous !== null) this.emit("freed", event.previous.value);
       const at = getEventRevision(event);

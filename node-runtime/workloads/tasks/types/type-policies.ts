@@ -28,6 +28,8 @@ export interface QueuePolicy {
   readonly retention: number;
   readonly maxBytes: number;
   readonly redrive?: RedrivePolicy | undefined;
+  /** Set once another queue has named it in a redrive policy. Only claims that name its type get its tasks. */
+  readonly isDeadLetterQueue?: true;
   readonly tags: Readonly<Record<string, string>>;
 }
 
@@ -72,12 +74,10 @@ export class TypePolicies {
 
   /** Returns the types whose pending tasks are not expected to be claimed: paused types and dead-letter queues. */
   async held(): Promise<Set<string>> {
-    const types = new Set<string>();
-    for (const [type, { paused, queue }] of await this.all()) {
-      if (paused) types.add(type);
-      if (queue?.redrive !== undefined) types.add(queue.redrive.type);
-    }
-    return types;
+    const policies = [...(await this.all())];
+    return new Set(
+      policies.flatMap(([type, { paused, queue }]) => ((paused ?? queue?.isDeadLetterQueue) ? [type] : [])),
+    );
   }
 
   /**
@@ -98,7 +98,14 @@ export class TypePolicies {
       ];
       if (!hasLimit(next)) operations.push({ operation: "delete", key: gatePrefix + type });
       const record = { at: now(), actor, action: getAction(current, next), taskId: null, type, from: null, to: null };
-      const outcome = await committer.commit({ guards: [guard], operations, records: [record] });
+      const guards = [guard];
+      const target = next.queue?.redrive && (await this.read(next.queue.redrive.type));
+      if (target?.policy.queue !== undefined && target.policy.queue.isDeadLetterQueue === undefined) {
+        const marked: TypePolicy = { ...target.policy, queue: { ...target.policy.queue, isDeadLetterQueue: true } };
+        guards.push(target.guard);
+        operations.push({ operation: "put", key: target.guard.key, value: JSON.stringify(marked) });
+      }
+      const outcome = await committer.commit({ guards, operations, records: [record] });
       return outcome.committed ? next : undefined;
     });
   }

@@ -23,11 +23,11 @@ const limits = {
 
 const limitsBody = z.strictObject(limits).partial();
 
-export const typeResponse = z.object({
-  type: z.string(),
+const limitsResponse = z.object({ type: z.string(), ...limits });
+
+const typeResponse = limitsResponse.extend({
   counts: z.record(z.enum(taskStatuses), z.int()).describe("Tasks by status"),
   oldest_pending_seconds: z.number().nullable(),
-  ...limits,
 });
 
 export const typesResponse = z.object({ types: z.array(typeResponse), next_cursor: z.string().nullable() });
@@ -38,7 +38,7 @@ const tags = ["task types"];
 const params = z.object({ type: typeName });
 const read = { permission: "tasks:read" };
 const manage = { permission: "tasks:manage" };
-const response = { 200: typeResponse, ...problemResponses(400, 409, 503) };
+const response = { 200: limitsResponse, ...problemResponses(400, 409, 503) };
 
 /** @param base `/api/v1/task-types` or `/api/task-types` */
 export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
@@ -48,11 +48,9 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     request: FastifyRequest,
     type: string,
     body: z.output<typeof limitsBody>,
-  ): Promise<TypeBody> => {
-    // Read first, so that the response cannot fail after the change.
-    const statistics = await getStatistics(deps, type, (await counts.current()).get(type));
+  ): Promise<z.output<typeof limitsResponse>> => {
     const policy = await policies.update(type, getActor(request), (current) => applyLimits(current, body));
-    return { ...statistics, ...formatLimits(policy) };
+    return { type, ...formatLimits(policy) };
   };
   app.get(
     base,
@@ -84,7 +82,15 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
   );
   app.get(
     `${base}/:type`,
-    { config: read, schema: { tags, summary: "Get the statistics and limits of a task type", params, response } },
+    {
+      config: read,
+      schema: {
+        tags,
+        summary: "Get the statistics and limits of a task type",
+        params,
+        response: { 200: typeResponse, ...problemResponses(400, 503) },
+      },
+    },
     async ({ params: { type } }) => ({
       ...(await getStatistics(deps, type, (await counts.current()).get(type))),
       ...formatLimits((await policies.read(type)).policy),
