@@ -90,6 +90,15 @@ test("Ollama", async (t) => {
     assert.match(rendered.text, /"rendered_template":"user: the node is up/);
   });
 
+  await t.test("applies max_completion_tokens without a configured limit", async () => {
+    const path = "/v1/chat/completions";
+    const outputs: number[] = [];
+    for (const more of [{}, { stream: true }, { max_tokens: 5 }, { max_tokens: 2 }]) {
+      outputs.push((await meter(gateway, path, { ...requests[path], max_completion_tokens: 3, ...more })).output);
+    }
+    assert.deepEqual(outputs, [3, 3, 3, 2]);
+  });
+
   await t.test("limits the output of a request that names no limit, or 0", async () => {
     await gateway.reconfigure({ limits: { max_output_tokens: limit } });
     for (const [path, body] of Object.entries(requests)) {

@@ -81,6 +81,16 @@ test("llama.cpp's server beside an Ollama", async (t) => {
     assert.equal(last?.type, "response.completed");
   });
 
+  await t.test("the server applies max_completion_tokens itself", async () => {
+    const { usage } = await openai.chat.completions.create({
+      model: listed,
+      messages,
+      max_completion_tokens: 3,
+      temperature: 0,
+    });
+    assert.equal(usage?.completion_tokens, 3);
+  });
+
   await t.test("Anthropic's client chats and streams", async () => {
     const request = { model: "chat", ...brief };
     const whole = await anthropic.messages.create(request);

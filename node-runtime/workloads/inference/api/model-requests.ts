@@ -21,7 +21,7 @@ import { type ParsedForm, parseForm } from "./form.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { setMembers } from "./json-edit.ts";
 import type { ModelRoute } from "./model-routes.ts";
-import { countChoices, getOutputLimit, limitOutput } from "./output-limit.ts";
+import { countChoices, getOutputLimit, limitOutput, mapCompletionLimit } from "./output-limit.ts";
 import { isUnloadRequest, findLoadedBackends, unload } from "./unload.ts";
 
 const operationsWithForms: ReadonlySet<Operation> = new Set(["transcribe", "image"]);
@@ -117,7 +117,9 @@ function parseRequest(
   const hidesUsage = stream && style === openAiStyle && streamOptions?.["include_usage"] !== true;
   const isLimited = limitField !== undefined && limits.maxOutputTokens !== null;
   const limited = isLimited ? limitOutput(fields, limitField, limits.maxOutputTokens) : noChanges;
-  const changes = hidesUsage ? { ...limited, stream_options: { ...streamOptions, include_usage: true } } : limited;
+  const common = hidesUsage ? { ...limited, stream_options: { ...streamOptions, include_usage: true } } : limited;
+  // Only for Ollama: OpenAI's own API rejects `max_tokens` next to `max_completion_tokens`.
+  const mapped = limitField === "max_tokens" && !isLimited ? mapCompletionLimit(fields) : undefined;
   return {
     style,
     operation,
@@ -133,6 +135,7 @@ function parseRequest(
     bodyFor: (backend, aliasModel = aliasModels?.[0]) => {
       const model = getListedName(backend, aliasModel ?? (backend.api === "ollama" ? name : plainName));
       if (form !== undefined) return form.encode(model);
+      const changes = mapped !== undefined && backend.api === "ollama" ? { ...common, ...mapped } : common;
       if (model !== name) return setMembers(bytes, { ...changes, model });
       return changes === noChanges ? bytes : setMembers(bytes, changes);
     },

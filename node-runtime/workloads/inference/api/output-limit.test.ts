@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { getOutputLimit, limitOutput } from "./output-limit.ts";
+import { getOutputLimit, limitOutput, mapCompletionLimit } from "./output-limit.ts";
 
 test("inserts the limit if a request names none, or one that Ollama takes for unlimited", () => {
   for (const value of [undefined, null, 0, 0.5]) {
@@ -32,5 +32,14 @@ test("knows a request's own limit only if every server would apply it", () => {
   assert.equal(getOutputLimit({ max_tokens: 1, n_predict: 50, n: 2 }, "max_tokens"), 100);
   for (const fields of [{}, { max_completion_tokens: 3 }, { max_tokens: 1, n_predict: -1 }, { max_tokens: 0 }]) {
     assert.equal(getOutputLimit(fields, "max_tokens"), Infinity);
+  }
+});
+
+test("maps max_completion_tokens to max_tokens, unless that is lower", () => {
+  for (const legacy of [undefined, null, -1, 0, 4]) {
+    assert.deepEqual(mapCompletionLimit({ max_completion_tokens: 3, max_tokens: legacy }), { max_tokens: 3 });
+  }
+  for (const limit of [undefined, null, -1, 0, 2, 3]) {
+    assert.equal(mapCompletionLimit({ max_completion_tokens: limit, max_tokens: 2 }), undefined);
   }
 });

@@ -55,3 +55,9 @@ export function limitOutput(fields: Fields, field: LimitField, maximum: number):
   const changes = Object.fromEntries(names.filter((name) => source[name] !== limit).map((name) => [name, limit]));
   return isOllama && field in changes ? { options: { ...source, ...changes } } : changes;
 }
+
+/** Returns the `max_tokens` that Ollama needs, because it ignores `max_completion_tokens`. The lower limit applies. */
+export function mapCompletionLimit({ max_completion_tokens: limit, max_tokens: legacy }: Fields): Fields | undefined {
+  if (typeof limit !== "number" || limit < 1) return undefined;
+  return typeof legacy === "number" && legacy >= 1 && legacy <= limit ? undefined : { max_tokens: limit };
+}
