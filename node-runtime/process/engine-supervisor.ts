@@ -49,6 +49,12 @@ interface EngineOptions {
   onCleanExit?: () => Promise<void>;
 }
 
+export interface EngineCrash {
+  /** The engine's own words. It may contain paths and addresses. */
+  cause: string;
+  at: Date;
+}
+
 const defaultStopMilliseconds = 10_000;
 const probeIntervalMilliseconds = 100;
 /** The rest of the node's environment may contain secrets. */
@@ -63,6 +69,7 @@ export class EngineSupervisor extends ProcessSupervisor {
   readonly #pidFile: string;
   /** The executable and the settings of the current process. */
   #current!: { binary: string; runId: string; host: string; port: number; startTimeout: string };
+  #lastCrash: EngineCrash | undefined;
 
   constructor(options: EngineOptions) {
     const {
@@ -77,6 +84,11 @@ export class EngineSupervisor extends ProcessSupervisor {
     this.#name = name;
     this.#home = join(options.config().storage.dataDir, engine.kind);
     this.#pidFile = join(this.#home, "server.pid");
+  }
+
+  /** The latest crash of the engine or of one of its workers, according to its output. */
+  get lastCrash(): EngineCrash | undefined {
+    return this.#lastCrash;
   }
 
   /**
@@ -111,7 +123,10 @@ export class EngineSupervisor extends ProcessSupervisor {
       // A separate process group makes the workers findable.
       detached: true,
       env: { ...Object.fromEntries(inherited), ...env, [runVariable]: runId },
-      onLine: (line) => logEngineLine(engine, line, log),
+      onLine: (line) =>
+        logEngineLine(engine, line, log, (cause) => {
+          this.#lastCrash = { cause, at: new Date() };
+        }),
       // Workers would keep the output pipes open.
       afterExit: (pid) => killWorkers(pid, runId),
     });
@@ -202,11 +217,17 @@ export function locateEngine(
  * Logs a line of the engine's output.
  * @returns the line if it may explain an exit
  */
-export function logEngineLine(engine: EngineProgram, line: string, log: Logger): string | undefined {
+export function logEngineLine(
+  engine: EngineProgram,
+  line: string,
+  log: Logger,
+  onCrash?: (cause: string) => void,
+): string | undefined {
   const text = line.slice(0, maxLineLength);
   const record = engine.parseLog?.(text);
   const level = record?.level ?? "debug";
   log[level]({ [engine.kind.replaceAll("-", "_")]: text }, `${engineTitle(engine)}: ${record?.message ?? text}`);
+  if (record?.isCrashCause === true) onCrash?.(record.message);
   return record?.level === "debug" ? undefined : text;
 }
 

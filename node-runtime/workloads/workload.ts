@@ -10,6 +10,7 @@ import type { RequestParts } from "../cluster/peer-auth/signer.ts";
 import type { Quotas } from "../http/access/quotas.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { P2pView } from "../p2p/view.ts";
+import type { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { ProcessSupervisor } from "../process/supervisor.ts";
 import type { Offload } from "../store/offloaded-store.ts";
 import type { Store } from "../store/store.ts";
@@ -115,7 +116,7 @@ export interface WorkloadContext {
   /** Fetches blocks from other nodes. */
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** Supervises the declared engine, which the node starts before the workload. Undefined if the node does not run it. */
-  engine: Pick<ProcessSupervisor, "state" | "subscribe" | "restart"> | undefined;
+  engine: Pick<EngineSupervisor, "state" | "subscribe" | "restart" | "lastCrash"> | undefined;
   /** Returns the current API keys without their secrets, including those from `security.api_keys_file`. */
   apiKeys: () => readonly Pick<NodeConfig["security"]["apiKeys"][number], "name" | "quotas">[];
   /** The daily quotas of API keys. */

@@ -72,6 +72,8 @@ export interface EngineLocation extends Pick<EngineSettings, "managed" | "port">
 export interface EngineLogRecord {
   level: "debug" | "warn" | "error";
   message: string;
+  /** The line states why the engine or one of its workers has crashed. */
+  isCrashCause?: boolean;
 }
 
 /** What a node needs to run an engine as its child process. */

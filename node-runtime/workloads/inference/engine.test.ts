@@ -287,3 +287,28 @@ test("relays complete lines of any format to the node's log and retains the impo
     "Error: listen tcp: bind: address already in use",
   ]);
 });
+
+test("logs the cause of a runner's crash as an error, without stack traces or prompts", () => {
+  const { log, records } = recordingLog();
+  const causes: string[] = [];
+  for (const line of [
+    "llama-model.cpp:521: GGML_ASSERT(n_expert <= 512) failed",
+    "SIGABRT: abort",
+    "goroutine 1 [running]:",
+    `time=x level=INFO source=server.go:1 msg="http: panic serving 127.0.0.1:1: index out of range\\ngoroutine 8 ${"x".repeat(900)}"`,
+    'time=x level=INFO source=sched.go:1 msg="Load failed" model=/m error="no memory"',
+    'time=x level=TRACE source=routes.go:1 msg="panic: request" prompt="level=ERROR msg=private"',
+    "what():  Unexpected empty grammar stack after accepting piece: private",
+  ]) {
+    logEngineLine(ollama, line, log, (cause) => causes.push(cause));
+  }
+  const expected = [
+    "llama-model.cpp:521: GGML_ASSERT(n_expert <= 512) failed",
+    "http: panic serving 127.0.0.1:1: index out of range",
+  ];
+  assert.deepEqual(causes, expected);
+  assert.deepEqual(
+    records.filter(({ level }) => level !== 20).map(({ level, msg }) => [level, msg]),
+    [expected[0], "SIGABRT: abort", expected[1], "Load failed: no memory"].map((text) => [50, `model server: ${text}`]),
+  );
+});

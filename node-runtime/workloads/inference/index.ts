@@ -5,6 +5,7 @@ import type { FastifyInstance } from "fastify";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import { registerInferenceApi } from "./api/index.ts";
+import { describeCrash } from "./fleet/crash-report.ts";
 import { ModelDiscovery } from "./fleet/discovery.ts";
 import { jsonFetcher } from "./fleet/health-checks.ts";
 import { GpuHistory } from "./fleet/gpu.ts";
@@ -35,6 +36,7 @@ export function createInferenceWorkload(node: WorkloadContext): Workload {
     settings,
     records,
     nodeUrl: () => getNodeUrl(config()),
+    describeCrash: (name) => (name === localBackend ? describeCrash(modelServer?.lastCrash) : undefined),
     fetchJson: jsonFetcher(client),
     probeThroughNode: (backend, signal) => pingBackend(client, backend, signal),
   });

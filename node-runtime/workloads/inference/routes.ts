@@ -47,7 +47,9 @@ export const backendsResponse = z
         reason: z
           .string()
           .nullable()
-          .describe("Why it is unhealthy, receives only probe requests from this node, or is slow"),
+          .describe(
+            "Why it is unhealthy, receives only probe requests from this node, is slow, cannot load a model, or has crashed",
+          ),
         draining: z.boolean(),
         breaker: z.enum(["closed", "open", "half-open"]).describe("As seen by this node"),
         warmth: z
@@ -316,7 +318,7 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
     via: backend.via,
     version: backend.version,
     healthy: backend.healthy,
-    reason: backend.reason ?? describeDegradation(backend, mayUse) ?? describeCpuFallback(backend, mayUse),
+    reason: describeProblems(backend, mayUse),
     draining: backend.draining,
     breaker: backend.breaker,
     warmth: backend.warmth,
@@ -335,6 +337,13 @@ function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, 
       })),
     local: backend.local,
   };
+}
+
+function describeProblems(backend: LiveBackend, mayUse: ModelFilter): string | null {
+  const problem = backend.reason ?? describeDegradation(backend, mayUse) ?? describeCpuFallback(backend, mayUse);
+  // A crash can concern any model of the backend.
+  if (backend.crash === undefined || !backend.models.every(({ name }) => mayUse(name))) return problem;
+  return problem === null ? backend.crash : `${problem}; ${backend.crash}`;
 }
 
 function describeDegradation(

@@ -76,6 +76,8 @@ export interface AnnouncedBackend {
   healthy: boolean;
   /** Why it is unhealthy, in one sentence; null if it is healthy. */
   reason: string | null;
+  /** A recent crash of a managed Ollama or of one of its model runners, in one sentence. */
+  crash?: string | undefined;
   /** Only those that pass `filter`. */
   models: readonly ModelCopy[];
   /** Copies that a change through the gateway has replaced or deleted. The fleet moves them here from `models`. */

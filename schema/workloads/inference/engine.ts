@@ -102,13 +102,33 @@ function validate({ inference }: ClusterSpec): Problem[] {
 }
 
 /** INFO records are verbose: Ollama writes many at each start and each model load. */
-const levels = { DEBUG: "debug", INFO: "debug", WARN: "warn", ERROR: "error" } as const;
+const levels: Readonly<Record<string, EngineLogRecord["level"]>> = { INFO: "debug", WARN: "warn", ERROR: "error" };
+
+/**
+ * How the lines start that state why Ollama or a model runner has crashed. Stack traces stay at debug level, because one
+ * crash prints hundreds of lines. So does the text of a C++ exception, because it can quote a request.
+ */
+const crashCauses = [
+  /^(?:Error|panic|fatal error): (?!unable to load model)/,
+  /^http: panic serving /,
+  /^SIG(?:SEGV|ILL|BUS|FPE): /,
+  /^\S+:\d+: (?:GGML_ASSERT\(|fatal error)/,
+  /^(?:llama_model_load: error|(?:CUDA|ROCm) error:|terminate called)/,
+];
+/** These follow a line with the cause. */
+const crashEffects = /^(?:panic: |SIGABRT: |Load failed)/;
 
 /** Ollama's own records are `time=… level=INFO source=… msg="…"`. Request logs and llama.cpp use other formats. */
 function parseLog(line: string): EngineLogRecord {
-  const name = /\blevel=(DEBUG|INFO|WARN|ERROR)\b/.exec(line)?.[1] as keyof typeof levels | undefined;
-  if (name === undefined)
-    return { level: /^(?:Error|panic|fatal error): /.test(line) ? "error" : "debug", message: line };
-  const [, quoted, bare = ""] = /\bmsg=(?:"((?:[^"\\]|\\.)*)"|(\S+))/.exec(line) ?? [];
-  return { level: levels[name], message: quoted ?? bare };
+  // Anchored, because debug records contain prompts. A truncated line lacks the closing quote.
+  const [, name, quoted, bare, attributes = ""] =
+    /^time=\S+ level=(\S+) (?:source=\S+ )?msg=(?:"((?:[^"\\]|\\.)*)"?|(\S+))(.*)/.exec(line) ?? [];
+  const level = name === undefined ? "debug" : levels[name];
+  // Ollama logs a runner's recovered panic at INFO level, with the stack trace in the message.
+  const [text = ""] = (quoted ?? bare ?? line).split(String.raw`\ngoroutine `);
+  const error = /\berror="((?:[^"\\]|\\.)*)/.exec(attributes)?.[1];
+  const message = error === undefined ? text : `${text}: ${error}`;
+  if (level === undefined) return { level: "debug", message };
+  const isCrashCause = crashCauses.some((pattern) => pattern.test(text));
+  return { level: isCrashCause || crashEffects.test(text) ? "error" : level, message, isCrashCause };
 }

@@ -69,9 +69,13 @@ export function tinyModelFile(seed = 7, padding = 0, extraMetadata: GgufEntries 
 export async function provideTinyModel(
   url: string,
   name = "tiny",
-  { seed, parameters = {} }: { seed?: number; parameters?: Readonly<Record<string, unknown>> } = {},
+  {
+    seed,
+    parameters = {},
+    extraMetadata,
+  }: { seed?: number; extraMetadata?: GgufEntries; parameters?: Readonly<Record<string, unknown>> } = {},
 ): Promise<void> {
-  const file = tinyModelFile(seed);
+  const file = tinyModelFile(seed, 0, extraMetadata);
   const digest = `sha256:${createHash("sha256").update(file).digest("hex")}`;
   await send(url, `/api/blobs/${digest}`, new Uint8Array(file));
   const body = {

@@ -25,6 +25,7 @@ const announcementSchema = z.object({
   version: z.string().nullable(),
   healthy: z.boolean(),
   reason: z.string().nullable(),
+  crash: z.string().optional(),
   models: z.array(
     z.object({
       name: z.string(),

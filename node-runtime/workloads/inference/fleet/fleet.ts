@@ -47,6 +47,8 @@ export interface FleetOptions extends Pick<InferenceContext, "nodeId" | "setting
    * of a half-open breaker.
    */
   probeThroughNode?: (backend: Backend, signal: AbortSignal) => Promise<void>;
+  /** Describes a recent crash of the local backend with this name. */
+  describeCrash?: (name: string) => string | undefined;
   gpuHistory?: Pick<GpuHistory, "observe">;
   /** Keeps superseded copies out of the catalog. */
   records?: Pick<ModelRecords, "apply" | "onChange" | "ready">;

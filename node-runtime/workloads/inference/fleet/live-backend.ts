@@ -75,6 +75,7 @@ export class LiveBackend implements Backend {
   version!: string | null;
   healthy = false;
   reason!: string | null;
+  crash: string | undefined;
   models!: readonly ModelCopy[];
   superseded: AnnouncedBackend["superseded"];
   filter: ModelGlobs | undefined;
@@ -133,7 +134,7 @@ export class LiveBackend implements Backend {
     if (runners !== undefined) this.memory.applyAnnounced(runners.loadOptions, now, this.#assumeLoadedFor);
     this.#reportedLoadingAt = runners?.loading === true ? (this.#reportedLoadingAt ?? now) : undefined;
     // An optional field that the announcement lacks must not keep its old value.
-    Object.assign(this, { superseded: undefined, filter: undefined, gpu: undefined }, fields);
+    Object.assign(this, { superseded: undefined, filter: undefined, gpu: undefined, crash: undefined }, fields);
     this.memory.alwaysLoaded = announced.api === "openai";
     this.hash = serverHash(announced);
     this.local = local;

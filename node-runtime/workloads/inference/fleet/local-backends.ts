@@ -9,7 +9,7 @@ import { checkApiKey, fetchBackendStatus, describeFailure } from "./health-check
 
 const pollTimeoutMilliseconds = 5_000;
 
-type PolledState = Readonly<Pick<AnnouncedBackend, "version" | "healthy" | "reason" | "models">>;
+type PolledState = Readonly<Pick<AnnouncedBackend, "version" | "healthy" | "reason" | "models" | "crash">>;
 
 interface LocalBackendsOptions extends FleetOptions {
   /** Called after each poll that changed the state. */
@@ -117,7 +117,8 @@ class BackendPoller {
     return this.#stop.signal.aborted;
   }
 
-  #setState(after: PolledState): void {
+  #setState(polled: PolledState): void {
+    const after = { ...polled, crash: this.#options.describeCrash?.(this.settings.name) };
     if (JSON.stringify(after) === JSON.stringify(this.state)) return;
     this.state = after;
     this.#options.onChange();
