@@ -30,6 +30,8 @@ export interface Measurement extends Load {
   perSecond: number;
   /** Client CPU time per successful request. */
   clientMicroseconds: number;
+  /** The servers' CPU time, if the generator measures it to exclude its own setup. */
+  serverSeconds?: number;
 }
 
 /** `load.ts` calls the API; `raw-load.ts` calls etcd directly. */

@@ -76,14 +76,14 @@ export async function readTreeRss(pid: number): Promise<number> {
 
 const ticksPerSecond = 100;
 
-/** Returns the CPU time of a process and its children. */
+/** Returns the CPU time of a process and its children, including those that have exited. */
 export async function cpuSeconds(pid: number): Promise<number> {
   const times = await Promise.all(
     (await getProcessTree(pid)).map(async (member) => {
       const stat = await readFile(`/proc/${member}/stat`, "utf8").catch(() => "");
       // The program name may contain spaces.
       const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-      return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) / ticksPerSecond;
+      return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / ticksPerSecond;
     }),
   );
   return times.reduce((sum, time) => sum + time, 0);

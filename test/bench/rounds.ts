@@ -4,7 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { cpuSeconds } from "./processes.ts";
-import { type Generator, type Kind, measure, percentile } from "./measure.ts";
+import { type Generator, type Kind, measure, type Measurement, percentile } from "./measure.ts";
 
 /** One load on one set of servers. */
 export interface Scenario {
@@ -14,6 +14,11 @@ export interface Scenario {
   kind: Kind;
   /** The server processes. Their children count too. */
   pids: readonly number[];
+}
+
+/** A scenario that runs its own load generator. */
+export interface CustomScenario extends Pick<Scenario, "name" | "pids"> {
+  measure: () => Promise<Measurement>;
 }
 
 export interface LoadStats {
@@ -49,17 +54,18 @@ export async function warmUp(scenarios: readonly Scenario[]): Promise<void> {
     await measure(generator, addresses, kind, manyClients, warmUpSeconds);
 }
 
-/** Runs `count` rounds, plus at most as many again to replace disturbed ones. */
+/** Runs `count` rounds, and replaces disturbed ones until `maxCount` have run. */
 export async function runRounds(
-  scenarios: readonly Scenario[],
+  scenarios: readonly (Scenario | CustomScenario)[],
   clients: number,
   seconds: number,
   count: number,
+  maxCount = 2 * count,
 ): Promise<Rounds> {
   const all = [...new Set(scenarios.flatMap(({ pids }) => pids))];
   const [clean, disturbed]: [LoadStats[][], LoadStats[][]] = [[], []];
-  for (let round = 0; clean.length < count && round < 2 * count; round += 1) {
-    const stats = new Map<Scenario, LoadStats>();
+  for (let round = 0; clean.length < count && round < maxCount; round += 1) {
+    const stats = new Map<Scenario | CustomScenario, LoadStats>();
     let worst = 0;
     // Alternate the order, because the first is slightly slower.
     for (const scenario of round % 2 === 0 ? scenarios : scenarios.toReversed()) {
@@ -75,14 +81,16 @@ export async function runRounds(
 }
 
 async function load(
-  { generator, addresses, kind, pids }: Scenario,
+  scenario: Scenario | CustomScenario,
   all: readonly number[],
   clients: number,
   seconds: number,
 ): Promise<LoadStats & { foreignShare: number }> {
-  const sampleCpu = () => Promise.all([sumCpuSeconds(pids), sumCpuSeconds(all), readHostCpuTime()]);
+  const sampleCpu = () => Promise.all([sumCpuSeconds(scenario.pids), sumCpuSeconds(all), readHostCpuTime()]);
   const [ownBefore, allBefore, before] = await sampleCpu();
-  const measured = await measure(generator, addresses, kind, clients, seconds);
+  const measured = await ("measure" in scenario
+    ? scenario.measure()
+    : measure(scenario.generator, scenario.addresses, scenario.kind, clients, seconds));
   const [ownAfter, allAfter, after] = await sampleCpu();
   const {
     answered: responded,
@@ -92,6 +100,7 @@ async function load(
     clientMicroseconds,
     refused,
     lifeSeconds,
+    serverSeconds = ownAfter - ownBefore,
   } = measured;
   const foreign = after.taken - before.taken - (allAfter - allBefore) - lifeSeconds;
   return {
@@ -100,7 +109,7 @@ async function load(
     p99Milliseconds,
     clientMicroseconds,
     refused,
-    serverMicroseconds: Math.round((1e6 * (ownAfter - ownBefore)) / Math.max(1, responded)),
+    serverMicroseconds: Math.round((1e6 * serverSeconds) / Math.max(1, responded)),
     foreignShare: foreign / (after.total - before.total),
   };
 }
@@ -127,8 +136,6 @@ export function medianRatio({ names, rounds }: Rounds, metric: keyof LoadStats, 
 
 /** Formats the medians as a table. */
 export function describeRounds(all: readonly Rounds[]): string {
-  const line = ([name = "", ...cells]: readonly (string | number)[]): string =>
-    [String(name).padEnd(18), ...cells.map((cell) => String(cell).padStart(11))].join("");
   const shown = [
     "perSecond",
     "p50Milliseconds",
@@ -137,16 +144,24 @@ export function describeRounds(all: readonly Rounds[]): string {
     "clientMicroseconds",
   ] as const;
   return [
-    line(["", "clients", "per s", "p50 ms", "p99 ms", "server µs", "client µs", "refused"]),
+    formatRow(["", "clients", "per s", "p50 ms", "p99 ms", "server µs", "client µs", "refused"]),
     ...all.flatMap(({ clients, names, rounds, disturbed, onlyDisturbed }) => [
       ...names.map((name, scenario) => {
         const values = (metric: keyof LoadStats): number[] => rounds.map((round) => round[scenario]?.[metric] ?? 0);
         const refused = values("refused").reduce((sum, count) => sum + count, 0);
-        return line([name, clients, ...shown.map((metric) => percentile(values(metric), 0.5)), refused]);
+        return formatRow([name, clients, ...shown.map((metric) => percentile(values(metric), 0.5)), refused]);
       }),
-      onlyDisturbed
-        ? `  all ${disturbed} rounds were disturbed by other programs: these figures say little`
-        : `  medians of ${rounds.length} rounds; ${disturbed} disturbed by other programs are left out`,
+      describeDisturbance({ rounds, disturbed, onlyDisturbed }),
     ]),
   ].join("\n");
+}
+
+export function formatRow([name = "", ...cells]: readonly (string | number)[]): string {
+  return [String(name).padEnd(18), ...cells.map((cell) => String(cell).padStart(11))].join("");
+}
+
+export function describeDisturbance({ rounds, disturbed, onlyDisturbed }: Omit<Rounds, "clients" | "names">): string {
+  return onlyDisturbed
+    ? `  all ${disturbed} rounds were disturbed by other programs: these figures say little`
+    : `  medians of ${rounds.length} rounds; ${disturbed} disturbed by other programs are left out`;
 }

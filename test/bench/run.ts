@@ -3,14 +3,15 @@
  * tables, or one JSON document with --json.
  * - `--seconds N`: duration of each measurement (default 5).
  * - `--kills N`: number of leader kills (default 20).
- * - `--only lone-node|cluster|growth|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing|overload`:
+ * - `--only lone-node|cluster|growth|tasks|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing|overload`:
  *   runs one benchmark. `kubernetes` and `overload` (both need root), `inference-soak` (`--minutes N`, default 15) and `tracing`
  *   run only if selected. `fault-tolerance` takes 25 minutes.
  * - `--systems coordinator,grape,maif`: the systems that `growth` measures.
+ * - `--queues delayed,node,bullmq,pg-boss,cluster` and `--shapes single,batch,latency`: the servers and loads of `tasks`.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
- * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster` and `growth`.
+ * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster`, `growth` and `tasks`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
@@ -31,6 +32,8 @@ import { targetNames } from "./inference/targets.ts";
 import { describeKubernetes, measureKubernetes } from "./kubernetes.ts";
 import { describeRounds } from "./rounds.ts";
 import { describeSingleNode, measureSingleNode } from "./single-node.ts";
+import { describeTasks } from "./tasks/describe.ts";
+import { measureTasks, queueNames, shapeNames } from "./tasks/tasks.ts";
 import { measureTracing } from "./tracing.ts";
 import { describeVectors, measureVectors } from "./vectors/vectors.ts";
 
@@ -41,6 +44,8 @@ const { values } = parseArgs({
     kills: { type: "string", default: "20" },
     minutes: { type: "string", default: "15" },
     targets: { type: "string", default: targetNames.join(",") },
+    queues: { type: "string", default: queueNames.join(",") },
+    shapes: { type: "string", default: shapeNames.join(",") },
     datasets: { type: "string", default: "clustered,sentences,uniform" },
     gibibytes: { type: "string", default: "10" },
     systems: { type: "string", default: "coordinator,grape,maif" },
@@ -48,6 +53,15 @@ const { values } = parseArgs({
     program: { type: "string" },
   },
 });
+
+/** Returns the names that a comma-separated option selects. */
+function select<Name extends string>(option: "targets" | "queues" | "shapes", names: readonly Name[]): Name[] {
+  const wanted = values[option].split(",");
+  const unknown = wanted.filter((name) => !names.some((known) => known === name));
+  if (unknown.length > 0) throw new Error(`--${option}: ${unknown.join(", ")} is none of ${names.join(", ")}`);
+  return names.filter((name) => wanted.includes(name));
+}
+
 const seconds = Number(values.seconds);
 const machine = `${cpus()[0]?.model ?? "unknown"}, ${availableParallelism()} cores, node ${process.version}`;
 if (!values.json) process.stdout.write(`${machine}\n\n`);
@@ -77,14 +91,18 @@ if (values.only === undefined || values.only === "growth") {
   if (growth.problems.length > 0) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeGrowth(growth)}\n`);
 }
-if (values.only === undefined || values.only === "inference") {
-  const wanted = values.targets.split(",");
-  const unknown = wanted.filter((name) => !targetNames.some((known) => known === name));
-  if (unknown.length > 0) throw new Error(`--targets: ${unknown.join(", ")} is none of ${targetNames.join(", ")}`);
-  const comparison = await measureInference(
+if (values.only === undefined || values.only === "tasks") {
+  const tasks = await measureTasks({
     seconds,
-    targetNames.filter((name) => wanted.includes(name)),
-  );
+    program,
+    queues: select("queues", queueNames),
+    shapes: select("shapes", shapeNames),
+  });
+  report["tasks"] = tasks;
+  if (!values.json) process.stdout.write(`${describeTasks(tasks)}\n`);
+}
+if (values.only === undefined || values.only === "inference") {
+  const comparison = await measureInference(seconds, select("targets", targetNames));
   report["inference"] = comparison;
   if (comparison.targets.some(({ unavailable }) => unavailable !== null)) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeInference(comparison)}\n`);

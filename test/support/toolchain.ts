@@ -18,6 +18,7 @@ export {
   ensureJaeger,
   ensureOras,
   ensurePrometheus,
+  ensureRedis,
   ensureVersitygw,
   provideLlamaServer,
 } from "../../toolchain/testing/needs.mjs";

@@ -21,6 +21,7 @@ import {
   llamaServerTool,
   orasTool,
   prometheusTool,
+  redisTool,
   versitygwTool,
 } from "./tools.mjs";
 import { ensureKubeconform, ensureKubernetes } from "./kubernetes.mjs";
@@ -106,6 +107,11 @@ export async function ensureHelm() {
 /** Returns QUORUMKIT_COSIGN, or installs cosign. */
 export async function ensureCosign() {
   return process.env.QUORUMKIT_COSIGN || ensureExecutable(cosignTool);
+}
+
+/** Returns QUORUMKIT_REDIS, or installs Redis. */
+export async function ensureRedis() {
+  return process.env.QUORUMKIT_REDIS || ensureExecutable(redisTool);
 }
 
 /** Returns QUORUMKIT_LLAMA_SERVER, or installs llama.cpp's server. */

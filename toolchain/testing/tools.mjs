@@ -378,6 +378,15 @@ export const llamaServerTool = {
   condaPackages: ["llama.cpp=9222=cpu*"],
 };
 
+/** The store of BullMQ, a peer in the task benchmark. @type {Tool} */
+export const redisTool = {
+  name: "redis-server",
+  version: "8.8.0",
+  builds: [],
+  install: "https://github.com/redis/redis/releases/tag/8.8.0, and put the path of redis-server in QUORUMKIT_REDIS",
+  condaPackages: ["redis-server=8.8.0"],
+};
+
 /** OpenTofu and the Terraform AWS provider, whose schema validates the AWS resources. They take 1.4 GB. @type {Tool} */
 export const openTofuTool = {
   name: "opentofu",
