@@ -99,6 +99,7 @@ if (values.only === undefined || values.only === "tasks") {
     shapes: select("shapes", shapeNames),
   });
   report["tasks"] = tasks;
+  if (Object.keys(tasks.failures).length > 0) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeTasks(tasks)}\n`);
 }
 if (values.only === undefined || values.only === "inference") {

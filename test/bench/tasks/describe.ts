@@ -44,11 +44,12 @@ function describeThroughput(title: string, measured: Rounds | undefined): string
   return [...formatTable(`${title}, ${measured.clients} workers`, measured, throughputColumns), ...ratios];
 }
 
-export function describeTasks({ single, batch, latency }: TasksReport): string {
+export function describeTasks({ single, batch, latency, failures }: TasksReport): string {
   return [
     "Task cycles: submit, claim, complete. CPU seconds are those of the servers and the client together",
     ...describeThroughput("One task per request", single),
     ...describeThroughput("Batches of 10", batch),
     ...(latency === undefined ? [] : formatTable("From submission to a waiting worker", latency, latencyColumns)),
+    ...Object.entries(failures).map(([name, error]) => `\n${name} FAILED, so its figures are invalid: ${error}`),
   ].join("\n");
 }

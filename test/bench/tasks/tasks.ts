@@ -1,6 +1,6 @@
 /** Whole task cycles on the Coordinator, compared with BullMQ and pg-boss at the same durability. */
 import { join } from "node:path";
-import { run } from "../../support/command.ts";
+import { tryRun } from "../../support/command.ts";
 import type { Measurement } from "../measure.ts";
 import { type CustomScenario, manyClients, type Rounds, runRounds } from "../rounds.ts";
 import type { LoadRequest } from "./load.ts";
@@ -24,7 +24,10 @@ const shapes = {
 export const queueNames = Object.keys(starters) as (keyof typeof starters)[];
 export const shapeNames = Object.keys(shapes) as (keyof typeof shapes)[];
 
-export type TasksReport = Partial<Record<keyof typeof shapes, Rounds>>;
+export interface TasksReport extends Partial<Record<keyof typeof shapes, Rounds>> {
+  /** By queue. A queue is not measured after a failure, because tasks are left in it. */
+  failures: Record<string, string>;
+}
 
 interface TasksOptions {
   seconds: number;
@@ -35,29 +38,46 @@ interface TasksOptions {
 
 const warmUpSeconds = 3;
 
-async function runLoad(request: LoadRequest): Promise<Measurement> {
+const notMeasured: Measurement = {
+  answered: 0,
+  refused: 0,
+  seconds: 0,
+  processorSeconds: 0,
+  lifeSeconds: 0,
+  perSecond: Number.NaN,
+  serverSeconds: Number.NaN,
+  clientMicroseconds: Number.NaN,
+  p50Milliseconds: Number.NaN,
+  p99Milliseconds: Number.NaN,
+};
+
+async function runLoad(name: string, request: LoadRequest, { failures }: TasksReport): Promise<Measurement> {
+  if (name in failures) return notMeasured;
   const args = [join(import.meta.dirname, "load.ts"), JSON.stringify(request)];
-  return JSON.parse(await run(process.execPath, args, { timeout: (request.seconds + 180) * 1_000 })) as Measurement;
+  const { code, stdout, stderr } = await tryRun(process.execPath, args, { timeout: (request.seconds + 180) * 1_000 });
+  if (code === 0) return JSON.parse(stdout) as Measurement;
+  failures[name] = /^\w*[Ee]rror\b.*/m.exec(stderr)?.[0] ?? stderr;
+  return notMeasured;
 }
 
 export async function measureTasks({ seconds, program, queues, shapes: selected }: TasksOptions): Promise<TasksReport> {
   await installPackages();
   await using resources = new AsyncDisposableStack();
+  const report: TasksReport = { failures: {} };
   const servers = new Map<string, QueueServer>();
   for (const name of queues) {
     const server = await starters[name](resources, program);
     servers.set(name, server);
     // For attaching a profiler.
     process.stderr.write(`${name}: ${server.addresses.join(" ")}, PID ${server.pids.join(" ")}\n`);
-    await runLoad({ ...shapes.single, server, seconds: warmUpSeconds });
+    await runLoad(name, { ...shapes.single, server, seconds: warmUpSeconds }, report);
   }
-  const report: TasksReport = {};
   for (const shapeName of selected) {
     const shape = shapes[shapeName];
     const scenarios = [...servers].map(([name, server]): CustomScenario => ({
       name,
       pids: server.pids,
-      measure: () => runLoad({ ...shape, server, seconds }),
+      measure: () => runLoad(name, { ...shape, server, seconds }, report),
     }));
     // At most one disturbed round is repeated, which bounds the duration.
     const count = shape.isIdle ? 1 : 3;
