@@ -212,10 +212,10 @@ export class ClaimDispatcher {
     else waiter.finish(failure.reason);
   }
 
-  async #claim(waiter: Waiter, { id, gate }: Candidate): Promise<ClaimResult> {
-    const { reader, writer, metrics, settings, now } = this.#deps;
+  async #claim(waiter: Waiter, { id, revision, gate }: Candidate): Promise<ClaimResult> {
+    const { reader, recent, writer, metrics, settings, now } = this.#deps;
     const { workerId, lease } = waiter.request;
-    const located = await reader.find(id, followUpRead);
+    const located = recent.takePending(id, revision) ?? (await reader.find(id, followUpRead));
     if (located?.task.type !== gate.type || located.task.status !== "pending") return "lost";
     const removal =
       passDeadline(located, now()) ??

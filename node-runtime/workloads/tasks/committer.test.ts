@@ -64,6 +64,20 @@ describe("Committer", () => {
     assert.equal(committer.projectedCount("pending"), 2);
   });
 
+  it("commits a change while stale ones keep arriving", async (test) => {
+    const store = await openTestStore(test);
+    const committer = new Committer(store, "node-1");
+    const txn = store.txn.bind(store);
+    let arrivals = 0;
+    store.txn = (request) => {
+      if ((arrivals += 1) < 20) void committer.commit(put(`stale-${arrivals}`, 99));
+      return txn(request);
+    };
+    const [, outcome] = await Promise.all([committer.commit(put("a", 99)), committer.commit(put("b"))]);
+    assert.deepEqual([outcome.committed, arrivals < 5], [true, true]);
+    await committer.drained();
+  });
+
   it("keeps the counts correct if two processes use the same node id by mistake", async (test) => {
     const store = await openTestStore(test);
     const committers = [new Committer(store, "node-1"), new Committer(store, "node-1")];

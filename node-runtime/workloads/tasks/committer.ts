@@ -61,7 +61,10 @@ interface PendingChange {
   readonly span: Span | undefined;
   readonly resolve: (outcome: CommitOutcome) => void;
   readonly reject: (error: unknown) => void;
+  /** Its transactions that failed for a reason other than the guards of a change. */
   rounds: number;
+  /** Its guards passed in a transaction that failed on those of other changes. */
+  isVerified: boolean;
 }
 
 export class Committer {
@@ -117,7 +120,7 @@ export class Committer {
 
   #enqueue(change: Change): Promise<CommitOutcome> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ change, span: activeSpan(), resolve, reject, rounds: 0 });
+      this.#queue.push({ change, span: activeSpan(), resolve, reject, rounds: 0, isVerified: false });
       this.#addCounts(change.records, 1);
       this.#running ??= this.#run();
     });
@@ -132,7 +135,9 @@ export class Committer {
     // Callers from the same event loop iteration join the first batch.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#queue.length > 0) {
-      const batch = selectBatch(this.#queue, this.#store.limits);
+      // New changes could fail the transaction again and again, so verified ones go alone.
+      const verified = this.#queue.filter(({ isVerified }) => isVerified);
+      const batch = selectBatch(verified.length > 0 ? verified : this.#queue, this.#store.limits);
       try {
         this.#inFlight = runInSharedSpan(batch, () => this.#commitBatch(batch));
         await this.#inFlight;
@@ -166,7 +171,10 @@ export class Committer {
     for (const read of result.results) {
       if (read.operation === "get" && read.entry !== null) entries.set(read.entry.key, read.entry);
     }
-    if (failedGuards(guards, entries).size > 0) this.#cached = toStoredLedger(entries.get(this.#ledgerKey) ?? null);
+    const isLedgerStale = failedGuards(guards, entries).size > 0;
+    if (isLedgerStale) this.#cached = toStoredLedger(entries.get(this.#ledgerKey) ?? null);
+    const hasStaleChange = changes.some((change) => failedGuards(change.guards, entries).size > 0);
+    if (isLedgerStale || !hasStaleChange) for (const item of batch) item.rounds += 1;
     this.#resolveFailedBatch(batch, entries);
   }
 
@@ -174,7 +182,7 @@ export class Committer {
   #resolveFailedBatch(batch: readonly PendingChange[], entries: ReadonlyMap<string, Entry>): void {
     for (const item of batch) {
       const stale = failedGuards(item.change.guards, entries);
-      item.rounds += 1;
+      item.isVerified = true;
       if (stale.size > 0) {
         this.#dequeue([item]);
         item.resolve({ committed: false, stale });

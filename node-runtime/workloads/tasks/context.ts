@@ -4,6 +4,7 @@ import type { Committer } from "./committer.ts";
 import type { LedgerReader } from "./ledger.ts";
 import type { MaintenanceMode } from "./maintenance.ts";
 import type { TaskMetrics } from "./metrics.ts";
+import type { RecentTasks } from "./recent-tasks.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
@@ -20,6 +21,7 @@ export interface TaskContext extends NodeServices {
   metrics: TaskMetrics;
   committer: Committer;
   reader: TaskReader;
+  recent: RecentTasks;
   writer: TransitionWriter;
   ledgers: LedgerReader;
   maintenance: MaintenanceMode;

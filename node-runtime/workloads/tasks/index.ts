@@ -22,6 +22,7 @@ import { Submitter } from "./submitter.ts";
 import { TypeCounts } from "./types/type-counts.ts";
 import { formatVersion, TypePolicies } from "./types/type-policies.ts";
 import { typeRoutes } from "./types/type-routes.ts";
+import { RecentTasks } from "./recent-tasks.ts";
 import { taskSettings } from "./settings.ts";
 import { Sweeper } from "./sweeper.ts";
 import { TaskReader } from "./task-reader.ts";
@@ -42,7 +43,9 @@ function createComponents(node: NodeContext) {
   const { nodeId, store, now } = node;
   const metrics = new TaskMetrics(node.metrics);
   const committer = new Committer(store, nodeId);
+  const recent = new RecentTasks(now);
   const onCommit = (located: LocatedTask): void => {
+    recent.put(located);
     sweeper.scheduleFor(located);
   };
   const context: TaskContext = {
@@ -51,6 +54,7 @@ function createComponents(node: NodeContext) {
     metrics,
     committer,
     reader: new TaskReader(store),
+    recent,
     writer: new TransitionWriter({ committer, metrics, now, onCommit }),
     ledgers: new LedgerReader({ store, committer, nodeId, now }),
     maintenance: new MaintenanceMode(store, committer, now),

@@ -130,10 +130,11 @@ export class TaskService {
    * @throws ApiProblem `not-found`, `conflict`
    */
   change(id: string, decide: (located: LocatedTask) => Decision): Promise<LocatedTask> {
-    const { reader, writer } = this.#deps;
+    const { reader, recent, writer } = this.#deps;
     return retryOnConflict(`task ${id}`, async () => {
-      const located = await reader.get(id);
-      const [transition, actor] = decide(located);
+      const guess = decideOnGuess(recent.takeRunning(id), decide);
+      const located = guess?.located ?? (await reader.get(id));
+      const [transition, actor] = guess?.decision ?? decide(located);
       if (transition === null) return located;
       const outcome = await writer.write(located, transition, { actor });
       return outcome.committed ? outcome.located : undefined;
@@ -156,6 +157,20 @@ export class TaskService {
   }
 }
 
+/** Only a write verifies a remembered task. Any other response needs a read. */
+function decideOnGuess(
+  located: LocatedTask | undefined,
+  decide: (located: LocatedTask) => Decision,
+): { located: LocatedTask; decision: Decision } | undefined {
+  if (located === undefined) return undefined;
+  try {
+    const decision = decide(located);
+    return decision[0] === null ? undefined : { located, decision };
+  } catch {
+    return undefined;
+  }
+}
+
 function shortenFailure(failure: Failure, maxLength: number, maxBytes: number): Failure {
   const { message, details } = failure;
   const suffix = `… (truncated from ${message.length} characters)`;
@@ -171,6 +186,6 @@ function shortenFailure(failure: Failure, maxLength: number, maxBytes: number): 
   };
 }
 
-export function getWorkerId(located: LocatedTask): string {
+function getWorkerId(located: LocatedTask): string {
   return located.claim?.workerId ?? located.task.endedClaim?.workerId ?? "unknown";
 }

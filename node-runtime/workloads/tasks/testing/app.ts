@@ -37,7 +37,7 @@ export async function openApp(test: TestContext, options: Record<string, unknown
   return { app, clock, store, tasks, metrics, admin };
 }
 
-interface TestResponse {
+export interface TestResponse {
   status: number;
   body: Record<string, unknown>;
   headers: Record<string, unknown>;

@@ -35,6 +35,8 @@ export interface Candidate {
   readonly id: string;
   /** Sorts in claim order across queues. */
   readonly order: string;
+  /** Of its queue key. */
+  readonly revision: number;
   readonly gate: Gate;
 }
 
@@ -90,11 +92,11 @@ export class CandidateReader {
   async #admit(entries: readonly Entry[], round: Round, forAnyType: boolean): Promise<Candidate[]> {
     const types = [...new Set(entries.map(({ value }) => value))];
     const gates = await Promise.all(types.map((type) => this.#getGate(type, round)));
-    return entries.flatMap(({ key, value }) => {
+    return entries.flatMap(({ key, value, modRevision }) => {
       const gate = gates[types.indexOf(value)];
       if (gate === undefined || (forAnyType && gate.policy.queue?.isDeadLetterQueue)) return [];
       const id = getTaskIdFromKey(key);
-      return reserve(round, gate, id) ? [{ id, order: queueOrder(key), gate }] : [];
+      return reserve(round, gate, id) ? [{ id, order: queueOrder(key), revision: modRevision, gate }] : [];
     });
   }
 
