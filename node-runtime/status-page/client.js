@@ -1,4 +1,5 @@
 /** The API client. The credential stays in this object, never in a URL, a cookie or browser storage. */
+import { parseJson } from "./json.js";
 
 /** @import { Routes } from "./responses.ts" */
 
@@ -13,7 +14,7 @@ export class NoResponseError extends Error {}
 /** Longer than the timeout of the node's own checks. */
 const timeoutMs = 8_000;
 
-export class Client {
+class Client {
   /** @type {string | undefined} */
   #credential;
 
@@ -80,7 +81,7 @@ export class Client {
         redirect: "error",
         signal: AbortSignal.timeout(timeoutMs),
       });
-      const body = /** @type {unknown} */ (await response.json());
+      const body = parseJson(await response.text());
       if (response.ok || extraStatuses.includes(response.status)) return { ok: true, body: /** @type {Body} */ (body) };
       const { detail = `the node responded with status ${response.status}` } = /** @type {{ detail?: string }} */ (
         body
@@ -90,4 +91,14 @@ export class Client {
       throw new NoResponseError(path, { cause: error });
     }
   }
+}
+
+export const client = new Client();
+
+/**
+ * Replaces a {@link NoResponseError}, for callers that show it like any other error.
+ * @returns {ApiResult<never>}
+ */
+export function toFailure() {
+  return { ok: false, status: 0, detail: "The node did not respond." };
 }

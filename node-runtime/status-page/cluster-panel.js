@@ -1,9 +1,10 @@
 /** The cluster panel: members, conditions, data integrity, backups and events. */
+import { client } from "./client.js";
 import { age, byId, element, render, setText, table } from "./dom.js";
 import { formatDetail, formatName, formatNumber } from "./format.js";
 
 /**
- * @import { Client, ApiResult } from "./client.js"
+ * @import { ApiResult } from "./client.js"
  * @import { ClusterEvents, Conditions, Integrity, Replication } from "./responses.ts"
  */
 
@@ -11,15 +12,9 @@ import { formatDetail, formatName, formatNumber } from "./format.js";
 const integrityIntervalMs = 60_000;
 
 export class ClusterPanel {
-  #client;
   #comparedAt = Number.NEGATIVE_INFINITY;
   /** @type {Integrity | undefined} */
   #integrity;
-
-  /** @param {Client} client */
-  constructor(client) {
-    this.#client = client;
-  }
 
   /**
    * Fetches and renders the panel. Hides it if the node returns no cluster status.
@@ -28,11 +23,11 @@ export class ClusterPanel {
   async refresh() {
     const compare = Date.now() - this.#comparedAt > integrityIntervalMs;
     const [replication, conditions, events, integrity] = await Promise.all([
-      this.#client.read("/api/v1/cluster/replication"),
-      this.#client.read("/api/v1/cluster/conditions"),
-      this.#client.read("/api/v1/cluster/events?limit=20"),
+      client.read("/api/v1/cluster/replication"),
+      client.read("/api/v1/cluster/conditions"),
+      client.read("/api/v1/cluster/events?limit=20"),
       // With a large state this request may time out although the node is responsive.
-      compare ? this.#client.read("/api/v1/cluster/integrity").catch(() => undefined) : undefined,
+      compare ? client.read("/api/v1/cluster/integrity").catch(() => undefined) : undefined,
     ]);
     if (integrity?.ok) {
       this.#integrity = integrity.body;

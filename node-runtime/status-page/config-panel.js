@@ -12,13 +12,18 @@ import { flatten, matches } from "./flatten.js";
 /** @type {{ group: HTMLDetailsElement, count: HTMLElement, rows: Row[] }[]} */
 let groups = [];
 
-/** @param {Config} config */
-export function showConfig(config) {
+/**
+ * @param {Config} config
+ * @param {readonly string[]} omitted the sections of other systems, which have no effect on this node
+ */
+export function showConfig(config, omitted) {
   byId("config").hidden = false;
   setText(byId("config-origin"), config.file === null ? "" : `from ${[config.file].flat().join(", ")}`);
   render(byId("config-groups"), [config.config], () => {
     const open = new Set(groups.filter(({ group }) => group.open).map(({ group }) => group.dataset["name"]));
-    groups = Object.entries(config.config).map(([name, value]) => createGroup(name, value));
+    groups = Object.entries(config.config)
+      .filter(([name]) => !omitted.includes(name))
+      .map(([name, value]) => createGroup(name, value));
     for (const { group } of groups) group.open = open.has(group.dataset["name"]);
     return groups.map(({ group }) => group);
   });

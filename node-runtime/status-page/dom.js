@@ -2,6 +2,7 @@
 import { formatAgo, formatDateTime } from "./format.js";
 
 /** @typedef {string | Node} Child @typedef {Record<string, string>} Attributes */
+/** @typedef {[name: string, value: string | null | undefined]} Field */
 
 /**
  * @template {keyof HTMLElementTagNameMap} Tag
@@ -32,6 +33,22 @@ export function svgElement(tag, attributes = {}, ...children) {
 }
 
 /**
+ * @param {Attributes} attributes `data-key` identifies the button across {@link render} calls
+ * @param {() => void} onClick
+ * @param {Child[]} children
+ */
+export function button(attributes, onClick, ...children) {
+  const created = element("button", { type: "button", ...attributes }, ...children);
+  created.addEventListener("click", onClick);
+  return created;
+}
+
+/** @param {Child[]} children */
+export function hint(...children) {
+  return element("p", { class: "hint" }, ...children);
+}
+
+/**
  * Returns an element of index.html.
  * @template {Element} [Kind=HTMLElement]
  * @param {string} id
@@ -57,7 +74,7 @@ export function setText(target, text) {
 const renderedKeys = new WeakMap();
 
 /**
- * Rebuilds an element's content only if its inputs have changed, which preserves focus, selection and scroll position.
+ * Rebuilds an element's content only if its inputs have changed, which preserves a selection in it.
  * @param {Element} target
  * @param {unknown} inputs everything that the content depends on
  * @param {() => Child[]} build
@@ -66,7 +83,32 @@ export function render(target, inputs, build) {
   const key = JSON.stringify(inputs);
   if (renderedKeys.get(target) === key) return;
   renderedKeys.set(target, key);
+  const restoreFocus = target.contains(document.activeElement) ? rememberFocus() : undefined;
   target.replaceChildren(...build());
+  restoreFocus?.();
+}
+
+/** Returns a function that focuses the replacement of the focused button, or its list if there is no replacement. */
+export function rememberFocus() {
+  const key = document.activeElement?.getAttribute("data-key") ?? undefined;
+  const list = document.activeElement?.closest("[tabindex]");
+  return () => {
+    if (key === undefined || !(list instanceof HTMLElement)) return;
+    const replacement = [...list.querySelectorAll("button")].find(({ dataset }) => dataset["key"] === key);
+    (replacement ?? list).focus({ preventScroll: true });
+  };
+}
+
+/**
+ * Fills a description list with the fields that have a value. A change of one field preserves a selection in the others.
+ * @param {Element} list
+ * @param {readonly Field[]} fields
+ */
+export function showFields(list, fields) {
+  const present = fields.filter(([, value]) => value);
+  const names = present.map(([name]) => name);
+  render(list, names, () => names.map((name) => element("div", {}, element("dt", {}, name), element("dd"))));
+  for (const [index, cell] of list.querySelectorAll("dd").entries()) setText(cell, present[index]?.[1] ?? "");
 }
 
 /**

@@ -65,6 +65,28 @@ export function formatDateTime(time) {
   return `${calendar.format(time)} ${clock.format(time)}`;
 }
 
+/** @param {string | null | undefined} time RFC 3339 */
+export function formatTimestamp(time) {
+  return time ? formatDateTime(new Date(time)) : undefined;
+}
+
+/**
+ * @param {number} count
+ * @param {string} one
+ * @param {string} [many]
+ */
+export function formatCount(count, one, many = `${one}s`) {
+  return `${formatNumber(count)} ${count === 1 ? one : many}`;
+}
+
+/**
+ * @param {string} text
+ * @param {number} [length]
+ */
+export function shorten(text, length = 200) {
+  return text.length > length ? `${text.slice(0, length)}…` : text;
+}
+
 /**
  * `event_loop` -> `Event loop`.
  *

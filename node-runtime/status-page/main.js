@@ -1,7 +1,8 @@
 /** The status page: polls the node every few seconds and renders its responses. */
-import { Client, NoResponseError } from "./client.js";
+import { client, NoResponseError } from "./client.js";
 import { ClusterPanel } from "./cluster-panel.js";
 import { showConfig, initSearch } from "./config-panel.js";
+import { closeDetails, refreshDetails } from "./details-dialog.js";
 import { byId, setText, updateAges } from "./dom.js";
 import { showConnection, showHeader } from "./header.js";
 import { showLoad } from "./load-panel.js";
@@ -14,9 +15,8 @@ import { workloadPanels } from "./workloads/index.js";
  * @import { Config, Health, Nodes, Ready, Status, Version } from "./responses.ts"
  */
 
-const client = new Client();
 const poller = new Poller(refresh);
-const cluster = new ClusterPanel(client);
+const cluster = new ClusterPanel();
 
 const latest = {
   /** @type {Ready | undefined} */
@@ -40,6 +40,10 @@ let respondedAt = 0;
 let reachable = true;
 /** The node's error message if it denies access to everything but the probe. */
 let authError = "";
+/** The node's error message if the credential may not read the node's status. It may still read the workload's data. */
+let statusDenial = "";
+/** Whether the user has asked for the sign-in form, for an action that needs a credential although reads do not. */
+let signingIn = false;
 /** The requests that failed in this poll, with their reasons. @type {string[]} */
 let errors = [];
 
@@ -54,7 +58,7 @@ async function refresh() {
     if (!probe.ok) throw new NoResponseError(probe.detail);
     latest.ready = probe.body;
     errors = [];
-    if (authError === "") await refreshDetails(probe.body);
+    if (authError === "") await refreshData(probe.body);
     respondedAt = Date.now();
     reachable = true;
     showAll(probe.body);
@@ -67,23 +71,45 @@ async function refresh() {
 }
 
 /** @param {Ready} ready */
-async function refreshDetails(ready) {
-  // The node serves this route in every phase.
-  const health = await client.read("/api/v1/health/detailed");
-  latest.health = unwrap("health", health);
+async function refreshData(ready) {
+  if (statusDenial === "") {
+    // The node serves this route in every phase.
+    const health = await client.read("/api/v1/health/detailed");
+    if (!health.ok && health.status === 403) {
+      statusDenial = health.detail;
+      clearProtectedData();
+    } else latest.health = unwrap("health", health);
+  }
+  if (statusDenial !== "") {
+    errors.push(`The node's status is hidden: ${statusDenial}`);
+    return refreshWorkload(ready);
+  }
   if (latest.health === undefined) return;
   const serving = latest.health.phase === "ready" || latest.health.phase === "draining";
-  const context = { client, ready, health: latest.health, unwrap };
   const [load, status] = await Promise.all([
     client.read("/api/v1/load"),
     serving ? client.read("/api/status") : undefined,
     serving ? refreshStaticData(ready) : undefined,
     serving ? cluster.refresh() : undefined,
-    ...(serving ? workloadPanels.map((panel) => panel.refresh(context)) : []),
+    serving ? refreshWorkload(ready) : undefined,
   ]);
   const samples = unwrap("load", load);
   if (samples !== undefined) showLoad(samples);
   if (status !== undefined) latest.status = unwrap("status", status);
+}
+
+/** @param {Ready} ready */
+async function refreshWorkload({ system }) {
+  const panel = workloadPanels.find((candidate) => candidate.system === system);
+  const [hasData] = await Promise.all([panel?.refresh({ health: latest.health, unwrap }), refreshDetails()]);
+  showWorkload(hasData === true ? panel?.name : undefined);
+}
+
+/** @param {string | undefined} name */
+function showWorkload(name) {
+  for (const section of document.querySelectorAll("section[data-workload]")) {
+    section.toggleAttribute("hidden", section.getAttribute("data-workload") !== name);
+  }
 }
 
 /**
@@ -123,12 +149,8 @@ function showAll(ready) {
   const { health, status, nodes, version, config } = latest;
   showNodeInfo(ready, { status, nodes, version, config });
   showHealth(ready, health);
-  for (const panel of workloadPanels) {
-    panel.show(health, () => {
-      poller.pollNow();
-    });
-  }
-  if (config !== undefined) showConfig(config);
+  const otherWorkloads = workloadPanels.filter(({ system }) => system !== ready.system).map(({ name }) => name);
+  if (config !== undefined) showConfig(config, otherWorkloads);
   const banner = byId("trouble");
   banner.hidden = errors.length === 0;
   setText(banner, errors.join("; "));
@@ -138,17 +160,22 @@ function showAll(ready) {
 function clearProtectedData() {
   const nothing = { health: undefined, status: undefined, nodes: undefined, version: undefined, config: undefined };
   Object.assign(latest, nothing, { origin: "" });
-  for (const panel of workloadPanels) panel.clear?.();
+  closeDetails();
+  showWorkload(undefined);
+  for (const panel of workloadPanels) panel.clear();
+  for (const outcome of document.querySelectorAll(".outcome")) outcome.replaceChildren();
   for (const id of ["load", "config", "cluster"]) byId(id).hidden = true;
 }
 
 function showCredentialForm() {
   const form = byId("credential");
-  const wanted = authError !== "";
+  const wanted = authError !== "" || signingIn;
   const text = client.hasCredential
     ? `The node rejected this credential: ${authError}`
     : "This node requires authentication.";
-  if (wanted) setText(byId("credential-text"), text);
+  if (wanted) setText(byId("credential-text"), authError === "" ? "Sign in for actions that need a credential." : text);
+  byId("session").hidden = authError !== "";
+  setText(byId("session"), client.hasCredential ? "Sign out" : "Sign in…");
   if (form.hidden === !wanted) return;
   form.hidden = !wanted;
   if (wanted) byId("credential-input").focus();
@@ -168,7 +195,15 @@ byId("credential").addEventListener("submit", (event) => {
   client.setCredential(input.value.trim());
   input.value = "";
   authError = "";
+  statusDenial = "";
+  signingIn = false;
   poller.pollNow();
+});
+byId("session").addEventListener("click", () => {
+  // A reload drops the credential and all data that it gave access to.
+  if (client.hasCredential) return location.reload();
+  signingIn = !signingIn;
+  showCredentialForm();
 });
 byId("try-now").addEventListener("click", () => {
   poller.pollNow();

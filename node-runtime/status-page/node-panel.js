@@ -1,5 +1,5 @@
 /** The node panel: identity and health. */
-import { age, byId, element, render } from "./dom.js";
+import { age, byId, element, render, showFields } from "./dom.js";
 import { formatDateTime, formatDetail, formatName, formatNumber } from "./format.js";
 
 /** @import { Check, Config, Health, Nodes, Ready, Status, Version } from "./responses.ts" */
@@ -52,10 +52,7 @@ export function showNodeInfo(ready, { status, nodes, version, config }) {
       reload === null ? undefined : `${formatDateTime(new Date(reload.at))}: ${reload.ok ? "applied" : rejected}`,
     ],
   ];
-  const present = fields.filter((field) => field[1] !== undefined && field[1] !== "");
-  render(byId("facts"), present, () =>
-    present.map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value ?? ""))),
-  );
+  showFields(byId("facts"), fields);
 }
 
 /** @param {Config | undefined} config */
@@ -74,7 +71,7 @@ export function showHealth(ready, health) {
   render(byId("reasons"), reasons, () => reasons.map((reason) => element("li", {}, reason)));
   const checks = health?.checks ?? [];
   render(byId("checks"), checks, () => checks.map(checkRow));
-  byId("health").hidden = reasons.length + checks.length === 0;
+  byId("health").hidden = checks.length === 0;
 }
 
 /** @param {Check} check */

@@ -11,6 +11,11 @@ export function backoffDelay(failures) {
   return Math.min(intervalMs * 1.5 ** Math.max(0, failures - 1), 5 * intervalMs);
 }
 
+/** Lets a panel show the effect of an action without waiting for the next poll. */
+export function requestPoll() {
+  window.dispatchEvent(new Event("poll"));
+}
+
 export class Poller {
   #call;
   #failures = 0;
@@ -31,9 +36,11 @@ export class Poller {
       if (document.hidden) clearTimeout(this.#timer);
       else this.pollNow();
     });
-    window.addEventListener("online", () => {
-      this.pollNow();
-    });
+    for (const type of ["online", "poll"]) {
+      window.addEventListener(type, () => {
+        this.pollNow();
+      });
+    }
     this.pollNow();
   }
 

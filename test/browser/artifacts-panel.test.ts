@@ -8,6 +8,7 @@ import { run } from "../support/command.ts";
 import { folderFor } from "../support/temporary.ts";
 import { openPage, startBrowser } from "./browser.ts";
 import { startNode } from "./node.ts";
+import { assertInert, expectDetail, hostile } from "./page-checks.ts";
 
 let browser: Browser;
 before(async () => {
@@ -26,11 +27,12 @@ async function readColumn(page: Page, list: string, first: string): Promise<stri
   return page.locator(`#${list}-list td:first-child`).allInnerTexts();
 }
 
-test("pages and filters repositories, and shows their versions as text", async () => {
+test("pages and filters repositories, and shows their tags and versions as text", async () => {
   await using node = await startNode({ system: "maif" });
-  const { page, problems } = await openPage(browser, node.url);
+  const watched = await openPage(browser, node.url);
+  const { page, problems } = watched;
   await page.getByText("No repositories found.").waitFor();
-  const filename = "<img src=x>.txt";
+  const filename = hostile.replaceAll(/["/]/g, "");
   for (let number = 10; number < 21; number += 1) {
     await push(node.url, `apps/app-${number}`, `app ${number}`);
     await push(node.url, `models/tiny?tag=v${number}&filename=${encodeURIComponent(filename)}`, `model ${number}`);
@@ -51,6 +53,14 @@ test("pages and filters repositories, and shows their versions as text", async (
   assert.deepEqual(await readColumn(page, "version", "1"), ["1"]);
   await page.locator("#version-previous").click();
   await readColumn(page, "version", "11");
+  assert.equal((await readColumn(page, "tag", "v10")).length, 10);
+  await assertInert(watched);
+  await page.locator("#tag-next").click();
+  assert.deepEqual(await readColumn(page, "tag", "v20"), ["v20"]);
+  await page.getByRole("button", { name: "v20" }).click();
+  await expectDetail(page, "Version", "11");
+  await expectDetail(page, "Type", `file: ${filename}`);
+  await assertInert(watched);
   assert.deepEqual(problems, []);
   await page.context().close();
 });

@@ -1,9 +1,11 @@
-/** The status page of an ollamamax node in a real browser, with stubbed responses. */
+/** The status page of an ollamamax node in a real browser, mostly with stubbed responses. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Page } from "playwright-core";
+import { Gateway } from "../inference/gateway.ts";
 import { openPage, startBrowser } from "./browser.ts";
 import { createResponses, busy, createFleet, idle } from "./inference-responses.ts";
+import { assertInert, clickAndConfirm, expectText, hostile, signIn } from "./page-checks.ts";
 import { startStubNode } from "./stub-node.ts";
 
 let browser: Browser;
@@ -51,17 +53,10 @@ test("shows stats, model servers and model locations for a small cluster", async
       "32.4 ms",
       "3, 1 loaded",
       "this node",
+      "Drain",
     ],
-    [
-      "ollamamax-dev-2/local 0.9.6",
-      "down connection refused",
-      "open",
-      "1/4",
-      "–",
-      "3, 1 loaded",
-      "through ollamamax-dev-2",
-    ],
-    ["ollamamax-dev-3/local 0.9.6", "drained", "closed", "2/4", "54.4 ms", "0", "http://10.4.0.17:11434"],
+    ["ollamamax-dev-2/local 0.9.6", "down", "open", "1/4", "–", "3, 1 loaded", "through ollamamax-dev-2", "Drain"],
+    ["ollamamax-dev-3/local 0.9.6", "drained", "closed", "2/4", "54.4 ms", "0", "http://10.4.0.17:11434", "Undrain"],
   ]);
   assert.equal(await page.locator("#backend-count").textContent(), "2 of 3 healthy");
   assert.deepEqual(await page.locator("#model-grid thead th").allTextContents(), [
@@ -148,7 +143,7 @@ test("shows changes on the next poll and keeps the scroll position", async () =>
   assert.ok(first);
   Object.assign(first, { healthy: false, reason: "no answer within 5 s" });
   node.answers = createResponses(fleet, busy);
-  await page.locator("#backend-list .remark", { hasText: "no answer within 5 s" }).waitFor();
+  await page.locator("#problem-list dd", { hasText: "no answer within 5 s" }).waitFor();
   assert.equal(await page.locator("#inference-stats dd").first().textContent(), "42.7 /s");
   assert.equal(await page.locator("#backend-count").textContent(), "6 of 7 healthy");
   assert.equal(await page.evaluate("document.querySelector('#model-grid').scrollTop"), 200);
@@ -177,17 +172,55 @@ test("names the data that failed to load and shows the rest", async () => {
   await page.context().close();
 });
 
-test("renders model names as plain text", async () => {
+test("shows names and reasons as text, and keeps a selected reason while the load changes", async () => {
   const fleet = createFleet(1, 1);
-  const [model] = fleet.models;
-  assert.ok(model);
-  model.name = `<img src="/none" onerror="document.title='hacked'">`;
+  const [backend = assert.fail(), model = assert.fail()] = [fleet.backends[0], fleet.models[0]];
+  const crash = `it logged a crash: ${hostile}\nSIGABRT`;
+  Object.assign(backend, {
+    id: hostile,
+    node_id: hostile,
+    version: hostile,
+    url: hostile,
+    via: "direct",
+    reason: crash,
+  });
+  Object.assign(model, { name: hostile, reason: hostile });
   await using node = await startStubNode(createResponses(fleet, busy));
-  const { page, problems } = await openPage(browser, node.url);
+  const watched = await openPage(browser, node.url);
+  const { page } = watched;
   const [[name] = []] = await readRows(page, "#model-grid");
-  assert.equal(name, model.name);
-  assert.equal(await page.locator("img").count(), 0);
-  assert.deepEqual(problems, []);
+  assert.equal(name, hostile);
+  const problems = await page.locator("#problem-list :is(dt, dd)").allTextContents();
+  assert.deepEqual(problems, [`Model server ${hostile}`, crash, `Model ${hostile}`, hostile]);
+  await page.locator("#problem-list dd").first().selectText();
+  backend.load = 3;
+  await page.locator("#backend-list .load", { hasText: "3/4" }).waitFor();
+  assert.equal(await page.evaluate("getSelection().toString()"), crash);
+  await assertInert(watched);
+  await page.context().close();
+});
+
+test("shows why a real gateway cannot load a model, and lets an administrator drain the model server", async (t) => {
+  const admin = "admin-token-4f1d0c7be2a95836";
+  const faults = [
+    { kind: "error", message: "llama runner process has terminated: cudaMalloc failed: out of memory" },
+  ] as const;
+  const gateway = await Gateway.start(t, { mocks: { gpu: { faults } }, more: { security: { admin_token: admin } } });
+  await (await gateway.generate()).text();
+  const watched = await openPage(browser, gateway.url);
+  const { page } = watched;
+  await page.locator("#problem-list dd", { hasText: /cannot load tiny:latest: .*out of memory/ }).waitFor();
+  await clickAndConfirm(page, "Drain node-1/gpu");
+  await expectText(page, "#backend-outcome", "Drain node-1/gpu failed. Sign in first.");
+  assert.equal((await gateway.backend("node-1/gpu")).draining, false);
+  await assertInert(watched);
+  await page.getByRole("button", { name: "Sign in…" }).click();
+  await signIn(page, admin);
+  await clickAndConfirm(page, "Drain node-1/gpu");
+  await expectText(page, "#backend-list .mark", "drained");
+  await page.getByRole("button", { name: "Undrain node-1/gpu" }).click();
+  await expectText(page, "#backend-outcome", "Undrained node-1/gpu.");
+  assert.equal((await gateway.backend("node-1/gpu")).draining, false);
   await page.context().close();
 });
 

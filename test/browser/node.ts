@@ -4,9 +4,11 @@ import { createNodeSetup, spawnNode, type NodeSetup, type SpawnedNode } from "..
 export class NodeProcess {
   readonly url: string;
   readonly #setup: NodeSetup;
+  readonly #authorization: Record<string, string>;
   #node: SpawnedNode | undefined;
 
-  constructor(setup: NodeSetup) {
+  constructor(setup: NodeSetup, adminToken: string | undefined) {
+    this.#authorization = adminToken === undefined ? {} : { authorization: `Bearer ${adminToken}` };
     this.url = setup.url;
     this.#setup = setup;
   }
@@ -35,12 +37,14 @@ export class NodeProcess {
   }
 
   /**
-   * Sends a POST request.
+   * Sends a request as the administrator. Without a body, it is a GET request.
+   * @param body a string is sent as it is
    * @throws Error with the response body unless the request succeeds
    */
-  async call(path: string, body: unknown): Promise<Record<string, unknown>> {
-    const headers = { "content-type": "application/json" };
-    const response = await fetch(`${this.url}${path}`, { method: "POST", headers, body: JSON.stringify(body) });
+  async call(path: string, body?: unknown, method = "POST"): Promise<Record<string, unknown>> {
+    const headers = { "content-type": "application/json", ...this.#authorization };
+    const write = { method, body: typeof body === "string" ? body : JSON.stringify(body) };
+    const response = await fetch(`${this.url}${path}`, { headers, ...(body === undefined ? {} : write) });
     const text = await response.text();
     if (!response.ok) throw new Error(`${path} answers ${response.status}: ${text}`);
     return JSON.parse(text) as Record<string, unknown>;
@@ -49,7 +53,9 @@ export class NodeProcess {
 
 /** Creates and starts a node. `overrides` are config sections. */
 export async function startNode(overrides: Readonly<Record<string, unknown>> = {}): Promise<NodeProcess> {
-  const node = new NodeProcess(await createNodeSetup({ ...overrides, monitoring: { enabled: false } }));
+  const { security } = overrides as { security?: { admin_token?: string } };
+  const setup = await createNodeSetup({ ...overrides, monitoring: { enabled: false } });
+  const node = new NodeProcess(setup, security?.admin_token);
   try {
     await node.start();
     return node;

@@ -20,6 +20,12 @@ await using cleanup = new AsyncDisposableStack();
 const scope = toCleanupScope(cleanup);
 const cluster = await RunningCluster.start(scope, 3, { cluster: { name: "build-farm" } });
 const leader = await cluster.leader();
+const put = (path: string, body: object, method = "PUT") =>
+  cluster.expectOk(leader, `/api/v1/${path}`, { method, body });
+await put("task-types/test", { concurrency: 8 }, "PATCH");
+await put("task-types/publish", { rate_limit: { limit: 300, period_seconds: 60 } }, "PATCH");
+await put("schedules/build/nightly", { cron: "0 3 * * *", time_zone: "Europe/Berlin" });
+await put("schedules/test/smoke", { cron: "* * * * *" });
 await using browser = await startBrowser();
 const { page } = await openPage(browser, cluster.setup(leader).url, { colorScheme: "light" });
 const stop = new AbortController();

@@ -41,6 +41,8 @@ test("is fully accessible by keyboard", async () => {
   await page.keyboard.press("Enter");
   assert.equal(await page.evaluate("document.activeElement.id"), "content");
   await page.keyboard.press("Tab");
+  assert.equal(await page.evaluate("document.activeElement.id"), "type-list");
+  await page.locator("#schedule-list").press("Tab");
   const chart = page.getByRole("slider", { name: "Requests, chart" });
   assert.equal(await page.evaluate("document.activeElement.getAttribute('aria-label')"), "Requests, chart");
   await page.locator('.chart:first-child .line[d^="M"]').waitFor({ state: "attached", timeout: 15_000 });

@@ -5,6 +5,7 @@ import type { Browser, Page } from "playwright-core";
 import { openPage, startBrowser } from "./browser.ts";
 import { runtimeVersion } from "../support/runtime.ts";
 import { startNode } from "./node.ts";
+import { expectText } from "./page-checks.ts";
 
 let browser: Browser;
 
@@ -15,18 +16,6 @@ before(async () => {
 after(async () => {
   await browser.close();
 });
-
-/** Waits until an element has exactly this text. On timeout, reports the actual text. */
-async function expectText(page: Page, selector: string, text: string): Promise<void> {
-  const target = page.locator(selector);
-  const exact = new RegExp(`^${text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}$`);
-  try {
-    await target.filter({ hasText: exact }).first().waitFor({ timeout: 20_000 });
-  } catch (error) {
-    const found = await target.allTextContents();
-    throw new Error(`${selector} never shows ${JSON.stringify(text)} but ${JSON.stringify(found)}`, { cause: error });
-  }
-}
 
 async function readFact(page: Page, name: string): Promise<string | null> {
   return page
@@ -75,7 +64,7 @@ test("shows the node's identity, health and load", async () => {
 test("shows a task from submission to completion", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
-  await expectText(page, "#task-list", "No tasks yet.");
+  await expectText(page, "#task-list", "No tasks found.");
   const { id } = (await node.call("/api/v1/tasks", { type: "build" })) as { id: string };
   await expectText(page, "#task-list .tag", "pending");
   await expectText(page, "[data-state=pending]", "1 pending");
@@ -92,7 +81,7 @@ test("shows a task from submission to completion", async () => {
   const changes = await page.locator("#operation-list td:nth-child(4)").allTextContents();
   assert.deepEqual(changes, ["running → completed", "pending → running", "new → pending"]);
   await page.getByRole("button", { name: "0 failed" }).click();
-  await expectText(page, "#task-list", "No failed tasks.");
+  await expectText(page, "#task-list", "No tasks found.");
   assert.equal(await page.locator("[data-state=failed]").getAttribute("aria-pressed"), "true");
   await page.keyboard.press("Enter");
   await expectText(page, "#task-list .tag", "completed");
@@ -191,16 +180,24 @@ test("reports an unreachable node and recovers when it is back", async () => {
   await page.context().close();
 });
 
-test("shows only the panel of the node's own workload", async () => {
-  await using node = await startNode({ system: "maif" });
-  const { page, problems } = await openPage(browser, node.url);
-  await expectText(page, "#subtitle", `system maif · cluster default · leader · version ${runtimeVersion}`);
-  await page.locator("#artifacts").waitFor();
-  for (const id of ["tasks", "operations", "maintenance", "inference", "vectors"])
-    assert.equal(await page.locator(`#${id}`).isVisible(), false);
-  assert.deepEqual(problems, []);
-  await page.context().close();
-});
+for (const [system, workload] of Object.entries({
+  coordinator: "tasks",
+  ollamamax: "inference",
+  grape: "vectors",
+  maif: "artifacts",
+})) {
+  test(`shows the workload of ${system} first, and no sections of other systems`, async () => {
+    await using node = await startNode({ system });
+    const { page, problems } = await openPage(browser, node.url);
+    await page.locator("#config").waitFor();
+    assert.equal(await page.locator("main > section:visible").first().getAttribute("data-workload"), workload);
+    assert.equal(await page.locator(`[data-workload]:not([data-workload=${workload}]):visible`).count(), 0);
+    const groups = await page.locator("#config summary").allTextContents();
+    assert.deepEqual(groups.join("\n").match(/^(?:tasks|inference|vectors|artifacts)\b/gm), [workload]);
+    assert.deepEqual(problems, []);
+    await page.context().close();
+  });
+}
 
 test("shows why a reload was rejected", async () => {
   await using node = await startNode();

@@ -1,16 +1,11 @@
-/** The panel of the `artifacts` workload: repositories, and the versions of the selected one. */
-import { age, byId, element, setText, table } from "../../dom.js";
-import { formatBytes, formatNumber } from "../../format.js";
-import { PagedList } from "./paged-list.js";
-import { describeType, pullCommand } from "./versions.js";
+/** The panel of the `artifacts` workload: repositories, and the tags and versions of the selected one. */
+import { age, button, byId, setText, table } from "../../dom.js";
+import { formatBytes, formatCount } from "../../format.js";
+import { PagedList } from "../../paged-list.js";
+import { loadRepository, selectRepository } from "./repository.js";
 
-/** @import { Client } from "../../client.js" */
-/** @import { ArtifactVersion, Repository } from "../responses.ts" */
+/** @import { Activity, Repository } from "../responses.ts" */
 
-const basePath = "/api/v1/artifacts";
-
-/** @type {Client | undefined} */
-let api;
 /** @type {string | undefined} */
 let selected;
 
@@ -19,118 +14,54 @@ const repositories = new PagedList({
   id: "repository",
   field: "repositories",
   cursorParameter: "after",
-  build: describeRepositories,
-  reload,
-});
-/** @type {PagedList<ArtifactVersion>} */
-const versions = new PagedList({
-  id: "version",
-  field: "versions",
-  cursorParameter: "before",
-  build: describeVersions,
-  reload,
+  empty: "No repositories found.",
+  build: (page) => table(["Repository", "Updated"], page.map(repositoryCells), "Repositories"),
+  reload: () => void loadRepositories(),
 });
 const filter = byId("repository-prefix", HTMLInputElement);
 
 /** @type {import("../index.js").WorkloadPanel} */
 export const artifactsPanel = {
-  async refresh({ client, health }) {
-    api = health.activity.repositories === undefined ? undefined : client;
-    await load();
-  },
-  show(health) {
-    const { repositories: count, blobs = 0, stored_bytes: bytes = 0, uploads = 0 } = health?.activity ?? {};
-    byId("artifacts").hidden = count === undefined;
-    if (count === undefined) return;
-    const totals = [
-      countOf(count, "repository", "repositories"),
-      countOf(blobs, "blob", "blobs"),
-      `${formatBytes(bytes)} stored`,
-      countOf(uploads, "incomplete upload", "incomplete uploads"),
-    ];
-    setText(byId("artifact-totals"), totals.join(", "));
+  name: "artifacts",
+  system: "maif",
+  async refresh({ health }) {
+    if (health !== undefined && health.activity.repositories === undefined) return false;
+    setText(byId("artifact-totals"), health === undefined ? "" : formatTotals(health.activity));
+    await Promise.all([loadRepositories(), loadRepository()]);
+    return true;
   },
   clear() {
-    api = undefined;
     repositories.clear();
     select(undefined);
   },
 };
 
-filter.addEventListener("input", () => {
-  repositories.rewind();
-  reload();
-});
+filter.addEventListener("input", () => repositories.rewind());
 
-/**
- * @param {number} count
- * @param {string} one
- * @param {string} many
- */
-function countOf(count, one, many) {
-  return `${formatNumber(count)} ${count === 1 ? one : many}`;
+/** @param {Activity} activity */
+function formatTotals({ repositories: count = 0, blobs = 0, stored_bytes: bytes = 0, uploads = 0 }) {
+  return [
+    formatCount(count, "repository", "repositories"),
+    formatCount(blobs, "blob"),
+    `${formatBytes(bytes)} stored`,
+    formatCount(uploads, "incomplete upload"),
+  ].join(", ");
 }
 
-async function load() {
-  if (api === undefined) return;
-  const prefix = filter.value.trim();
-  await Promise.all([
-    repositories.load(api, basePath, prefix === "" ? {} : { prefix }),
-    selected === undefined ? undefined : versions.load(api, `${basePath}/${selected}/-/versions`),
-  ]);
-}
-
-function reload() {
-  void load();
+function loadRepositories() {
+  return repositories.load("/api/v1/artifacts", { prefix: filter.value.trim() });
 }
 
 /** @param {string | undefined} name */
 function select(name) {
   selected = name;
-  versions.clear();
-  byId("versions").hidden = name === undefined;
-  setText(byId("versions-title"), name ?? "");
-  for (const button of byId("repository-list").querySelectorAll("button")) {
-    button.setAttribute("aria-pressed", String(button.textContent === name));
-  }
+  selectRepository(name);
+  for (const link of byId("repository-list").querySelectorAll("button"))
+    link.ariaPressed = String(link.textContent === name);
 }
 
-/** @param {readonly Repository[]} page */
-function describeRepositories(page) {
-  if (page.length === 0) return element("p", { class: "hint" }, "No repositories found.");
-  const rows = page.map(({ name, updated_at: updated }) => {
-    const button = element("button", { type: "button", "aria-pressed": String(name === selected) }, name);
-    button.addEventListener("click", () => {
-      select(name);
-      reload();
-    });
-    return [button, age(updated)];
-  });
-  return table(["Repository", "Updated"], rows, "Repositories");
-}
-
-/** @param {readonly ArtifactVersion[]} page */
-function describeVersions(page) {
-  const [newest] = page;
-  if (newest === undefined) return element("p", { class: "hint" }, "No versions found.");
-  const rows = page.map((version) => [
-    element("span", { title: version.manifest }, String(version.version)),
-    element("span", { class: "tags" }, ...version.tags.map((tag) => element("span", { class: "tag" }, tag))),
-    formatBytes(version.file?.size ?? version.size),
-    describeType(version),
-    age(version.created_at),
-    version.created_by ?? "–",
-  ]);
-  const command = pullCommand(newest, new URL(location.href), api?.hasCredential === true);
-  return element(
-    "div",
-    {},
-    element(
-      "p",
-      { class: "hint" },
-      `Get version ${newest.version}: `,
-      element("code", { id: "pull-command" }, command),
-    ),
-    table(["Version", "Tags", "Size", "Type", "Pushed", "By"], rows, "Versions"),
-  );
+/** @param {Repository} repository */
+function repositoryCells({ name, updated_at: updated }) {
+  const attributes = { class: "link", "data-key": name, "aria-pressed": String(name === selected) };
+  return [button(attributes, () => select(name), name), age(updated)];
 }

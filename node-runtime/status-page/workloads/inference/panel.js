@@ -1,25 +1,25 @@
 /** The panel of the `inference` workload: model servers, their models and request statistics. */
-import { byId, svgElement, element, render, setText, table } from "../../dom.js";
+import { actionButton, send } from "../../actions.js";
+import { client } from "../../client.js";
+import { byId, svgElement, element, render, setText, showFields, table } from "../../dom.js";
 import { formatBytes, formatNumber } from "../../format.js";
 import { modelGrid, shortNames } from "./model-grid.js";
 
 /**
- * @import { Backend, Backends, InferenceStats, Models } from "../responses.ts"
+ * @import { Backend, Backends, InferenceStats, Model, Models } from "../responses.ts"
  * @import { ApiResult } from "../../client.js"
- * @import { Child } from "../../dom.js"
+ * @import { Child, Field } from "../../dom.js"
  * @import { Cell, Grid, Row } from "./model-grid.js"
  */
 
 /** With more nodes than this, the columns are narrow. */
 const maxWideColumns = 6;
 
-/** @type {{ backends?: Backends | undefined, models?: Models | undefined, stats?: InferenceStats | undefined }} */
-let snapshot = {};
-
 /** @type {import("../index.js").WorkloadPanel} */
 export const inferencePanel = {
-  async refresh({ client, ready, unwrap }) {
-    if (ready.system !== "ollamamax") return;
+  name: "inference",
+  system: "ollamamax",
+  async refresh({ unwrap }) {
     /** @type {[ApiResult<Backends>, ApiResult<Models>, ApiResult<InferenceStats>]} */
     const [backends, models, stats] = await Promise.all([
       client.get("/api/v1/inference/backends"),
@@ -27,25 +27,39 @@ export const inferencePanel = {
       client.get("/api/v1/inference/stats"),
     ]);
     // A node without the workload has no such routes.
-    if (!backends.ok && backends.status === 404) return;
-    snapshot = {
-      backends: unwrap("backends", backends),
-      models: unwrap("models", models),
-      stats: unwrap("inference", stats),
-    };
-  },
-  show() {
-    byId("inference").hidden = snapshot.backends === undefined;
-    if (snapshot.backends === undefined) return;
-    const { backends } = snapshot.backends;
-    if (snapshot.stats !== undefined) showStats(snapshot.stats);
-    showBackends(backends);
-    if (snapshot.models !== undefined) showModels(modelGrid(backends, snapshot.models.models));
+    if (!backends.ok && backends.status === 404) return false;
+    const servers = unwrap("backends", backends)?.backends;
+    const catalog = unwrap("models", models)?.models;
+    const figures = unwrap("inference", stats);
+    if (servers === undefined) return false;
+    if (figures !== undefined) showStats(figures);
+    showProblems(servers, catalog ?? []);
+    showBackends(servers);
+    if (catalog !== undefined) showModels(modelGrid(servers, catalog));
+    return true;
   },
   clear() {
-    snapshot = {};
+    showProblems([], []);
+    showBackends([]);
+    showModels(modelGrid([], []));
   },
 };
+
+/**
+ * A reason can contain a model runner's crash output. It is not in the table, whose figures change with each poll, so that
+ * the user can select and copy it.
+ * @param {readonly Backend[]} backends
+ * @param {readonly Model[]} models
+ */
+function showProblems(backends, models) {
+  /** @type {Field[]} */
+  const problems = [
+    ...backends.map(({ id, reason }) => /** @type {Field} */ ([`Model server ${id}`, reason])),
+    ...models.map(({ name, reason }) => /** @type {Field} */ ([`Model ${name}`, reason])),
+  ];
+  byId("problems").hidden = !problems.some(([, reason]) => reason);
+  showFields(byId("problem-list"), problems);
+}
 
 /** @param {InferenceStats} stats */
 function showStats(stats) {
@@ -63,11 +77,7 @@ function showStats(stats) {
     ["Retries", formatNumber(stats.retries)],
     ["Aborted streams", formatNumber(stats.cut_streams)],
   ];
-  const container = byId("inference-stats");
-  render(container, entries.length, () =>
-    entries.map(([name]) => element("div", {}, element("dt", {}, name), element("dd", {}))),
-  );
-  for (const [index, cell] of container.querySelectorAll("dd").entries()) setText(cell, entries[index]?.[1] ?? "");
+  showFields(byId("inference-stats"), entries);
 }
 
 /** @param {number | null} value */
@@ -84,7 +94,7 @@ function showBackends(backends) {
     if (backends.length === 0) {
       return [element("p", { class: "hint" }, "No model servers. Configure them in inference.backends.")];
     }
-    const headings = ["Model server", "State", "Breaker", "Load", "First token", "Models", "Route"];
+    const headings = ["Model server", "State", "Breaker", "Load", "First token", "Models", "Route", "Actions"];
     return [table(headings, backends.map(backendCells), "Model servers")];
   });
 }
@@ -107,16 +117,33 @@ function backendCells(backend) {
     formatLatency(backend.latency_ms),
     `${models.length}${loaded === 0 ? "" : `, ${loaded} loaded`}`,
     via === "direct" ? url : local ? "this node" : `through ${node}`,
+    actionButton(drainAction(backend), byId("backend-outcome")),
   ];
+}
+
+/**
+ * @param {Backend} backend
+ * @returns {import("../../actions.js").Action}
+ */
+function drainAction({ id, node_id: node, name, draining }) {
+  const path = `/api/v1/inference/backends/${encodeURIComponent(node)}/${encodeURIComponent(name)}`;
+  const toggle = { key: "drain", subject: id };
+  if (draining)
+    return { ...toggle, label: "Undrain", run: () => send(`${path}/undrain`).then(() => `Undrained ${id}.`) };
+  return {
+    ...toggle,
+    label: "Drain",
+    question: `Drain ${id}? It receives no new requests until you undrain it.`,
+    run: () => send(`${path}/drain`).then(() => `Drained ${id}.`),
+  };
 }
 
 const breakerLevels = { closed: "healthy", open: "unhealthy", "half-open": "degraded" };
 
 /** @param {Backend} backend */
-function renderState({ healthy, draining, reason, warmth }) {
+function renderState({ healthy, draining, warmth }) {
   const [word, level] = !healthy ? ["down", "unhealthy"] : draining ? ["drained", "degraded"] : ["healthy", "healthy"];
   const remarks = [
-    ...(reason === null ? [] : [reason]),
     ...(!healthy && draining ? ["drained"] : []),
     ...(healthy && warmth < 1 ? [`warming up, at ${formatNumber(warmth * 100)} % of its traffic share`] : []),
   ];

@@ -1,14 +1,17 @@
 /** A list that the API pages with a cursor, and its Previous and Next buttons. */
-import { byId, element, render } from "../../dom.js";
+import { client, toFailure } from "./client.js";
+import { button, byId, element, hint, render } from "./dom.js";
+import { formatName } from "./format.js";
 
-/** @import { ApiResult, Client } from "../../client.js" */
+/** @import { ApiResult } from "./client.js" */
 
 /**
  * @template Item
  * @typedef {object} ListOptions
- * @property {string} id the prefix of the elements `ID-list`, `ID-pages`, `ID-previous` and `ID-next`
+ * @property {string} id the list is shown in the element `ID-list`
  * @property {string} field the field of the response that has the items
- * @property {string} cursorParameter the query parameter that takes the response's `next`
+ * @property {string} [cursorParameter] the query parameter that takes the cursor
+ * @property {string} empty the text for an empty page
  * @property {(items: readonly Item[]) => Node} build
  * @property {() => void} reload is called when the user selects a different page
  */
@@ -28,49 +31,50 @@ export class PagedList {
   /** @param {ListOptions<Item>} options */
   constructor(options) {
     this.#options = options;
-    byId(`${options.id}-previous`).addEventListener("click", () => {
-      this.#turnTo(this.#cursors.slice(0, -1));
-    });
-    byId(`${options.id}-next`).addEventListener("click", () => {
+    const { id } = options;
+    const back = () => this.#turnTo(this.#cursors.slice(0, -1));
+    const forward = () => {
       if (this.#next !== undefined) this.#turnTo([...this.#cursors, this.#next]);
-    });
+    };
+    const buttons = [button({ id: `${id}-previous` }, back, "Previous"), button({ id: `${id}-next` }, forward, "Next")];
+    const attributes = { id: `${id}-pages`, class: "row pages", "aria-label": `${formatName(id)} pages`, hidden: "" };
+    byId(`${id}-list`).after(element("nav", attributes, ...buttons));
   }
 
   /**
    * Fetches and shows the current page. Errors stay in the list: a key that is limited to some repositories can get a 403
    * here and still use the rest of the status page.
-   * @param {Client} client
    * @param {string} path
-   * @param {Record<string, string>} [parameters]
+   * @param {Record<string, string>} [parameters] empty values are omitted
    */
-  async load(client, path, parameters = {}) {
-    const { field, cursorParameter, build } = this.#options;
+  async load(path, parameters = {}) {
+    const { field, cursorParameter = "cursor", empty, build } = this.#options;
     const request = (this.#latestRequest += 1);
-    const query = new URLSearchParams({ ...parameters, limit: String(pageSize) });
+    const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== ""));
+    query.set("limit", String(pageSize));
     const cursor = this.#cursors.at(-1);
     if (cursor !== undefined) query.set(cursorParameter, cursor);
-    /** @type {ApiResult<Record<string, unknown> & { next: string | number | null }> | undefined} */
-    const response = await client.get(`${path}?${query.toString()}`).catch(() => undefined);
+    /** @type {ApiResult<Record<string, unknown> & { next?: string | number | null, next_cursor?: string | null }>} */
+    const response = await client.get(`${path}?${query.toString()}`).catch(toFailure);
     if (request !== this.#latestRequest) return;
-    if (response?.ok === true) {
+    if (response.ok) {
       const items = /** @type {Item[]} */ (response.body[field]);
-      this.#show(items, () => [build(items)], response.body.next?.toString());
+      const next = response.body.next ?? response.body.next_cursor;
+      this.#show(items, () => [items.length === 0 ? hint(empty) : build(items)], next?.toString());
     } else {
-      const detail = response?.detail ?? "The node did not respond.";
-      this.#show(detail, () => [element("p", { role: "alert" }, detail)]);
+      this.#show(response.detail, () => [element("p", { role: "alert", class: "failure" }, response.detail)]);
     }
   }
 
-  /** Returns to the first page. */
+  /** Loads the first page, after a change of the filters. */
   rewind() {
-    this.#cursors = [];
-    this.#next = undefined;
+    this.#turnTo([]);
   }
 
   /** Empties the list, and ignores the responses that are still on their way. */
   clear() {
     this.#latestRequest += 1;
-    this.rewind();
+    this.#cursors = [];
     this.#show(null, () => []);
   }
 
@@ -93,7 +97,8 @@ export class PagedList {
     this.#next = next;
     render(byId(`${id}-list`), inputs, build);
     byId(`${id}-pages`).hidden = isFirst && next === undefined;
-    byId(`${id}-previous`, HTMLButtonElement).disabled = isFirst;
-    byId(`${id}-next`, HTMLButtonElement).disabled = next === undefined;
+    // A button with the `disabled` attribute would lose the focus.
+    byId(`${id}-previous`).ariaDisabled = String(isFirst);
+    byId(`${id}-next`).ariaDisabled = String(next === undefined);
   }
 }
