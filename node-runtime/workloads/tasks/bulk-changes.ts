@@ -2,7 +2,7 @@
 import { ApiProblem } from "../../http/problem.ts";
 import type { TaskContext } from "./context.ts";
 import type { Task } from "./task.ts";
-import type { TaskQuery, TaskReader } from "./task-reader.ts";
+import type { TaskQuery } from "./task-reader.ts";
 
 /** Each task of a page is read with its payload. */
 const tasksPerPage = 50;
@@ -18,7 +18,7 @@ export interface BulkOutcome {
 }
 
 /**
- * @param change gets the task as {@link TaskReader.list} returns it
+ * @param change gets the task without its payload and result
  * @param signal stops it after the current page
  * @throws the first error of a change; earlier changes stay
  */

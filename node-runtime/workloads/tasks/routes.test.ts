@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import * as z from "zod";
 import { maintenanceResponse, ongoingOperationsResponse, operationsResponse } from "./operation-routes.ts";
-import { taskResponse } from "./route-common.ts";
 import { listResponse, statsResponse } from "./task-routes.ts";
-import { assertRejected, call, claimOne, openApp, start, type TestResponse } from "./testing/app.ts";
+import { assertRejected, call, claimOne, openApp, type TestResponse } from "./testing/app.ts";
 import { heartbeatResponse } from "./worker-routes.ts";
 
 const unknownId = "0197a000-0000-7000-8000-000000000000";

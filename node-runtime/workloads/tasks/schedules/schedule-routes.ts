@@ -139,7 +139,13 @@ function parseSchedule(
 function formatSchedule(schedule: Schedule, now: number, withPayload: boolean): JsonText {
   const { type, name, cron, paused, task, payload } = schedule;
   const fields = {
-    ...{ type, name, cron, time_zone: schedule.timeZone, missed_slots: schedule.missedSlots, paused, ...task },
+    type,
+    name,
+    cron,
+    time_zone: schedule.timeZone,
+    missed_slots: schedule.missedSlots,
+    paused,
+    ...task,
     next_slot: formatTime(paused ? null : (getNextSlot(schedule, schedule.progress, now) ?? null)),
     last_slot: formatTime(schedule.lastSlot),
     last_task_id: schedule.lastTaskId,

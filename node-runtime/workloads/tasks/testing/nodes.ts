@@ -56,7 +56,14 @@ export function createNode(
   const log = pino({ level: "silent" });
   const self = { nodeId, isMember: true, isReachable: true, apiUrl: undefined, region: undefined };
   const context = {
-    ...{ nodeId, config: () => config, store, metrics, log, now, outOfStep, term },
+    nodeId,
+    config: () => config,
+    store,
+    metrics,
+    log,
+    now,
+    outOfStep,
+    term,
     localStore: { range: store.range.bind(store), watch: store.watch.bind(store), revisionShift: () => 0 },
     cluster: { isLeader: () => true, members: () => [nodeId], nodes: () => [self, ...(options.otherNodes?.() ?? [])] },
     permits: () => Promise.resolve(true),
