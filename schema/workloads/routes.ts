@@ -47,6 +47,11 @@ export interface RouteTable {
     path: string;
     class: string;
   }[];
+  /**
+   * For a protocol that names the operation of a POST request in a header. It applies to requests that would otherwise be
+   * ordinary writes. `url` is a regular expression for the whole raw URL, and `value` for the start of the header.
+   */
+  operations?: { url: string; header: string; matches: readonly { value: string; class: string }[] };
 }
 
 /** The HTTP routes of a workload. By default, reads go to any node and writes to the leader. */
@@ -62,6 +67,11 @@ export interface WorkloadRoutes {
   errorField?: { path: string; open: string; close: string };
   /** Under `path`, the load balancer's error responses are this JSON document instead of a problem document. */
   errorDocument?: { path: string; format: (status: number, detail: string) => object };
+  /**
+   * Replaces the load balancer's 429 response, for clients that would not retry it. `value` is a regular expression for the
+   * start of the header, and the first match wins.
+   */
+  rateLimitErrors?: readonly { header: string; value: string; status: number; document: object }[];
   /** Regular expressions for routes that the latency SLO ignores, because the client or an engine decides how long they take. */
   untimed?: readonly string[];
   /** Regular expressions for routes by which nodes forward requests. SLOs count a request only where it arrived. */

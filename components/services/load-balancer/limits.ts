@@ -2,7 +2,7 @@
 import { getRouteClasses } from "@quorumkit/schema/internal/routes.ts";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { listLongLivedPools } from "./pools.ts";
-import { block, bytes, quotePath, seconds } from "./syntax.ts";
+import { block, bytes, headerVariable, quotePath, seconds } from "./syntax.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
@@ -80,10 +80,8 @@ const hashDigits = ["a", "b", "c", "d", "e", "f", "g", "h"];
 /** Returns the nginx variables of the credential headers. The nodes read the same headers. */
 function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
   const named = security.auth.providers.flatMap((provider) => (provider.type === "api_key" ? [provider.header] : []));
-  const names = ["authorization", "x-api-key", ...named, "api-key"].map((name) =>
-    name.toLowerCase().replaceAll("-", "_"),
-  );
-  return [...new Set(names)].map((name) => `$http_${name}`);
+  const names = ["authorization", "x-api-key", ...named, "api-key"];
+  return [...new Set(names.map(headerVariable))];
 }
 
 /** Defines `$credential` and its short hash `$credential_hash`. Both are empty if the request has no credential. */

@@ -111,8 +111,8 @@ test("weights nodes by role", () => {
 test("every route has exactly one location, including the route classes of workloads", () => {
   for (const system of systemNames) {
     const text = nginxConfig(createSpec({}, { system }), nodes);
-    const routeMap = /\$request_route \{\n([^]*?)\n +\}/.exec(text)?.[1] ?? "";
-    const routes = new Set([...routeMap.matchAll(/(\S+);$/gm)].map(([, name]) => name));
+    const routeMaps = text.match(/\$(?:path|request)_route \{\n[^]*?\n +\}/g)?.join("\n") ?? "";
+    const routes = new Set([...routeMaps.matchAll(/ (\w+);$/gm)].map(([, name]) => name));
     assert.ok(routes.has("write"), system);
     for (const name of routes) assert.equal(text.split(`location @${name} {`).length - 1, 1, `${system}: ${name}`);
   }

@@ -55,8 +55,8 @@ export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], lay
       route(spec, name, [...classLines(spec, routeClass), proxyPass(chooseUpstream(routeClass), nodes)]),
     ),
     ...route(spec, "write", [...retryWrites(spec), leader]),
-    ...route(spec, "once", [...onceLines(), leader]),
-    ...route(spec, "admin", [...adminLines(spec), ...onceLines(), admin]),
+    ...route(spec, "once", [...onceLines(spec), leader]),
+    ...route(spec, "admin", [...adminLines(spec), ...onceLines(spec), admin]),
     ...regionLocations(spec, unlimitedReaders, admin),
     ...block("location @other", [...limitLines(spec, "other"), "return 405;"]),
     ...unsentLocation(spec, nodes),
@@ -116,8 +116,8 @@ function bodyLimit(size: string): string {
   return `client_max_body_size ${bytes(size)};`;
 }
 
-function onceLines(): string[] {
-  return [neverRetry, ...errorPages([502, 504]), "error_page 502 504 = @unsent;"];
+function onceLines(spec: ClusterSpec): string[] {
+  return [neverRetry, ...errorPages(spec, [502, 504]), "error_page 502 504 = @unsent;"];
 }
 
 /** Requires an allowed network and the password. The node then checks its own credential. */

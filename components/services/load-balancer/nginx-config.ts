@@ -107,7 +107,7 @@ function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: Ba
     ...proxyDefaults(spec, nodes, layout),
     // A location that retries a failed request may fail too, and must produce the same error documents.
     "recursive_error_pages on;",
-    ...errorPages(),
+    ...errorPages(spec),
     `include ${quotePath("the run directory", `${layout.runDirectory}/upstreams.conf`)};`,
     ...servers(spec, nodes, layout),
     ...webUiMaps(layout.pages),

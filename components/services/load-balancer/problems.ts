@@ -1,7 +1,7 @@
 /** Returns errors that nginx itself generates as problem documents (RFC 9457), like those of the nodes. */
 import type { ClusterSpec, SystemName } from "@quorumkit/schema";
 import { getRouteClasses, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { block } from "./syntax.ts";
+import { block, headerVariable } from "./syntax.ts";
 
 interface Problem {
   status: number;
@@ -148,12 +148,13 @@ export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
 }
 
 /** Maps each error to its problem location. The location itself handles the statuses in `except`. */
-export function errorPages(except: readonly number[] = []): string[] {
+export function errorPages({ system }: Pick<ClusterSpec, "system">, except: readonly number[] = []): string[] {
+  const variableStatuses = getWorkload(system).routes?.rateLimitErrors === undefined ? [502] : [429, 502];
   return problems
     .filter(({ status }) => !except.includes(status))
     .flatMap(({ status, internal = [], early }) => [
       // `=` lets the location choose the status.
-      `error_page ${status} ${status === 502 ? "= " : ""}${problemLocationName(status, early === true)};`,
+      `error_page ${status} ${variableStatuses.includes(status) ? "= " : ""}${problemLocationName(status, early === true)};`,
       ...internal.map((code) => `error_page ${code} =${status} ${problemLocationName(status, early === true)};`),
     ]);
 }
@@ -163,7 +164,7 @@ export function errorPages(except: readonly number[] = []): string[] {
  * API.
  */
 export function problemLocations(headers: readonly string[], spec?: Pick<ClusterSpec, "system">): string[] {
-  const { errorField, errorDocument } = (spec && getWorkload(spec.system).routes) ?? {};
+  const { errorField, errorDocument, rateLimitErrors = [] } = (spec && getWorkload(spec.system).routes) ?? {};
   return problems.flatMap((problem) => {
     const { status, retryAfter, early } = problem;
     const detail =
@@ -181,6 +182,11 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
         : [`default_type "";`, "add_header Content-Type $error_type always;"]),
       ...headers,
       ...(retryAfter === undefined ? [] : [`add_header Retry-After ${retryAfter} always;`]),
+      ...(status === 429 ? rateLimitErrors : []).flatMap((error) =>
+        block(`if (${headerVariable(error.header)} ~ "^${error.value}")`, [
+          respond(JSON.stringify(error.document), error.status),
+        ]),
+      ),
       ...ifOverloaded("application/problem+json", formatProblemDocument(overloaded, errorField !== undefined)),
       ...(errorDocument === undefined
         ? []

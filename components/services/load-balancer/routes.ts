@@ -1,9 +1,9 @@
-/** Classifies requests into routes by method and path. */
+/** Classifies requests into routes by method, path and headers. */
 import { type ClusterSpec, systems } from "@quorumkit/schema";
 import { groupBy } from "@quorumkit/schema/internal/kit/maps.ts";
 import { getRouteTable, globalRouteTables, type RouteTable } from "@quorumkit/schema/internal/workloads.ts";
 import { isStandby, regionRoutes } from "./regions.ts";
-import { block } from "./syntax.ts";
+import { block, headerVariable } from "./syntax.ts";
 
 /** Paths that are admin-only for every method. */
 const adminPaths = ["/admin", "/api/debug", "/debug", "/api/maintenance", "/api/v1/maintenance"];
@@ -34,20 +34,24 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
       `"~*(?:text/event-stream|application/x-ndjson)" stream;`,
       `default "";`,
     ]),
-    ...block(`map "$request_method $conditional $wants_stream $uri"  $request_route`, [
-      ...regionRoutes(spec),
-      `"~^[A-Z]+ \\w* \\w* ${anyOf(adminOnlyPaths)}(?:/|$)" admin;`,
-      `"~^(?!${safe} )[A-Z]+ \\w* \\w* ${anyOf(adminChangePaths)}(?:/|$)" admin;`,
-      ...matchLines(table),
-      `"~^GET \\w* stream " stream;`,
-      `"~^GET \\w* \\w* /.*[-/](?:watch|stream)$" stream;`,
-      `"~^${safe} " read;`,
-      `"~^POST \\w* \\w* /api/(?:.*/)?search/?$" search;`,
-      ...globalRouteTables.flatMap(matchLines),
-      `"~^(?:PUT|DELETE) conditional " once;`,
-      `"~^(?:POST|PUT|PATCH|DELETE) " write;`,
-      "default other;",
-    ]),
+    ...block(
+      `map "$request_method $conditional $wants_stream $uri"  ${table.operations ? "$path_route" : "$request_route"}`,
+      [
+        ...regionRoutes(spec),
+        `"~^[A-Z]+ \\w* \\w* ${anyOf(adminOnlyPaths)}(?:/|$)" admin;`,
+        `"~^(?!${safe} )[A-Z]+ \\w* \\w* ${anyOf(adminChangePaths)}(?:/|$)" admin;`,
+        ...matchLines(table),
+        `"~^GET \\w* stream " stream;`,
+        `"~^GET \\w* \\w* /.*[-/](?:watch|stream)$" stream;`,
+        `"~^${safe} " read;`,
+        `"~^POST \\w* \\w* /api/(?:.*/)?search/?$" search;`,
+        ...globalRouteTables.flatMap(matchLines),
+        `"~^(?:PUT|DELETE) conditional " once;`,
+        `"~^(?:POST|PUT|PATCH|DELETE) " write;`,
+        "default other;",
+      ],
+    ),
+    ...operationMap(table),
     ...block(`map "$request_route $request_method $uri" $request_kind`, [
       `"~^read ${safe} ${health}$" health;`,
       `"~^(?:read|stream) " read;`,
@@ -59,6 +63,15 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
       "default other;",
     ]),
   ];
+}
+
+function operationMap({ operations }: RouteTable): string[] {
+  if (operations === undefined) return [];
+  const { url, header, matches } = operations;
+  return block(`map "$path_route $request_method $request_uri ${headerVariable(header)}" $request_route`, [
+    ...matches.map(({ value, class: name }) => `"~^write POST ${url} ${value}" ${name};`),
+    "default $path_route;",
+  ]);
 }
 
 function matchLines({ matches }: RouteTable): string[] {

@@ -31,3 +31,8 @@ export function seconds(duration: string): string {
 export function bytes(size: string): string {
   return String(Math.ceil(parseSize(size)));
 }
+
+/** Returns the variable that contains a request header. */
+export function headerVariable(name: string): string {
+  return `$http_${name.toLowerCase().replaceAll("-", "_")}`;
+}

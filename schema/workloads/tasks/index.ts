@@ -1,7 +1,7 @@
 import type { TypedWorkload } from "../definition.ts";
 import { taskMetrics } from "./metrics.ts";
 import { tasks } from "./options.ts";
-import { table } from "./routes.ts";
+import { rateLimitErrors, table } from "./routes.ts";
 import { rules } from "./rules.ts";
 import { system } from "./system.ts";
 import { data } from "./data.ts";
@@ -14,6 +14,7 @@ export const tasksWorkload: TypedWorkload<typeof shape> = {
   data,
   routes: {
     table,
+    rateLimitErrors,
     untimed: ["/api/(v1/)?tasks/(claim|retry)", "/sqs/(ReceiveMessage|PurgeQueue|DeleteQueue|StartMessageMoveTask)"],
     openApiFile: "openapi.json",
   },

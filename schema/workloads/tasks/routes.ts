@@ -1,6 +1,12 @@
 import type { WorkloadRoutes } from "../routes.ts";
 
 const tasksPath = "/api/(?:v1/)?tasks";
+const header = "x-amz-target";
+const sqsAction = "AmazonSQS\\.";
+
+/** Some SDKs post to the queue's URL instead of `/`. */
+export const sqsUrlPattern = "/(?:[0-9]{12}/[A-Za-z0-9_.-]+/?)?";
+
 const write = { kind: "write", upstream: "leader", retry: "unsent" } as const;
 
 export const table: NonNullable<WorkloadRoutes["table"]> = {
@@ -13,4 +19,21 @@ export const table: NonNullable<WorkloadRoutes["table"]> = {
     { methods: ["POST"], path: `${tasksPath}/claim$`, class: "claim" },
     { methods: ["POST"], path: `${tasksPath}/[^/]+/(?:heartbeat|complete|fail|release)$`, class: "report" },
   ],
+  operations: {
+    url: sqsUrlPattern,
+    header,
+    matches: [
+      { value: `${sqsAction}ReceiveMessage$`, class: "claim" },
+      { value: `${sqsAction}(?:DeleteMessage|ChangeMessageVisibility)(?:Batch)?$`, class: "report" },
+    ],
+  },
 };
+
+/** The SDKs retry by the error's name. */
+const document = { __type: "com.amazonaws.sqs#RequestThrottled", message: "a limit of the load balancer was exceeded" };
+
+export const rateLimitErrors: NonNullable<WorkloadRoutes["rateLimitErrors"]> = [
+  // A Celery worker exits if a poll gets 429.
+  { header, value: `${sqsAction}ReceiveMessage$`, status: 503, document },
+  { header, value: sqsAction, status: 429, document },
+];

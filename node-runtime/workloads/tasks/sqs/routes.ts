@@ -3,6 +3,7 @@
  * header. Each action is rewritten to a route of its own, so that it has its own permission, limits and metrics.
  */
 import type { IncomingMessage } from "node:http";
+import { sqsUrlPattern } from "@quorumkit/schema/internal/workloads/tasks/routes.ts";
 import type { FastifyInstance } from "fastify";
 import { anyPermission } from "../../../http/access/permissions.ts";
 import { checkShape, decodeJsonText } from "../../../http/json-body.ts";
@@ -23,8 +24,7 @@ const actions: Readonly<Record<string, Action>> = {
   }),
 };
 
-/** Some SDKs post to the queue's URL instead of `/`. */
-const sqsPath = /^\/(?:\d{12}\/[^/]+)?$/;
+const sqsPath = new RegExp(`^${sqsUrlPattern}$`);
 
 export function rewriteSqsUrl(url: string, { method, headers }: Pick<IncomingMessage, "method" | "headers">): string {
   if (method !== "POST" || !sqsPath.test(url)) return url;
