@@ -8,6 +8,7 @@ import { getPrincipalLimits } from "../http/access/principal-limits.ts";
 import type { Principal } from "../http/access/keyring.ts";
 import { OpenRequests } from "../http/access/open-requests.ts";
 import { type Quota, quotaExceeded, type Quotas } from "../http/access/quotas.ts";
+import { hasSigV4 } from "../http/access/sigv4.ts";
 import { ConnectionLimiter } from "../http/connection-limiter.ts";
 import { ApiProblem } from "../http/problem.ts";
 
@@ -22,6 +23,8 @@ export class RequestAdmission {
   readonly #connections: ConnectionLimiter;
   /** Rejected requests to exempt routes, by address. Without it, these routes would allow unlimited guesses. */
   readonly #failures = new BucketTable({ perSecond: 1, burst: 1_000 });
+  /** Signed requests that wait for their body, and whether each is exempt from rate limits. */
+  readonly #unverified = new WeakMap<FastifyRequest, boolean>();
 
   constructor(
     { guard, quotas, now }: { guard: Guard; quotas: Quotas; now: () => number },
@@ -44,6 +47,12 @@ export class RequestAdmission {
     const { rateLimit } = request.routeOptions.config;
     if (rateLimit === "delayed") return this.#admitWithDelay(request, reply);
     return this.#admit(request, reply, rateLimit === "exempt" && this.#mayBeExempt(request, reply));
+  }
+
+  /** Completes {@link admit} for a request with an AWS signature, once its body has arrived. */
+  async admitSigned(request: FastifyRequest, reply: FastifyReply): Promise<void> {
+    const isExempt = this.#unverified.get(request);
+    if (isExempt !== undefined) await this.#admitPrincipal(request, reply, isExempt);
   }
 
   async #admitWithDelay(request: FastifyRequest, reply: FastifyReply): Promise<void> {
@@ -77,6 +86,15 @@ export class RequestAdmission {
       this.#connections.admitLongLived(request, reply);
       return undefined;
     }
+    if (!hasSigV4(request)) return this.#admitPrincipal(request, reply, isExempt);
+    // The signature covers the body. Until it is verified, the request has no principal.
+    this.#guard.requireClientNetwork(request);
+    this.#unverified.set(request, isExempt);
+    return undefined;
+  }
+
+  #admitPrincipal(request: FastifyRequest, reply: FastifyReply, isExempt: boolean): Promise<void> | undefined {
+    const { config } = request.routeOptions;
     // A path without a route needs no authorization.
     const principal = this.#guard[isExempt ? "check" : "admit"](request, config.access ?? "public", config.permission);
     return principal instanceof Promise

@@ -33,6 +33,11 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
   });
   app.addHook("onRoute", (route) => {
     prepareRoute(route, deps);
+    if (route.config?.sigV4 !== true) return;
+    route.preValidation = [
+      (request, reply) => admission.admitSigned(request, reply),
+      ...[route.preValidation ?? []].flat(),
+    ];
   });
   app.addHook("onError", (request, _reply, error, done) => {
     if (error instanceof ApiProblem && isCallerRejection(error)) request.rejectionCode = error.code;

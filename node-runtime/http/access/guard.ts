@@ -12,6 +12,7 @@ import { ApiProblem } from "../problem.ts";
 import { BucketTable, toRateLimitKey, tooManyRequests } from "./rate-limits.ts";
 import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
 import { anyPermission, grants, getRequiredPermission, type Access } from "./permissions.ts";
+import { authenticateSigV4, hasSigV4, SignatureProblem } from "./sigv4.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";
 
@@ -98,6 +99,12 @@ export class Guard {
       throw new ApiProblem("forbidden", ownNames.formatRejection(headers.host));
   }
 
+  /** @throws ApiProblem if the client's address is not allowed */
+  requireClientNetwork(request: FastifyRequest): void {
+    if (this.#state.clients?.(request.ip) === false)
+      throw new ApiProblem("forbidden", `${request.ip} is not in security.client_networks`);
+  }
+
   /**
    * Counts the request against the rate limit of its address.
    * @throws ApiProblem if the limit is exceeded
@@ -124,10 +131,8 @@ export class Guard {
   /** Like {@link admit}, but without rate limiting. For admitted requests that are rechecked or need more permissions. */
   check(request: FastifyRequest, access: Access, permission?: string): Principal | undefined | Promise<Principal> {
     if (access === "public") return undefined;
-    const { clients, settings } = this.#state;
-    if (clients !== undefined && !clients(request.ip)) {
-      throw new ApiProblem("forbidden", `${request.ip} is not in security.client_networks`);
-    }
+    this.requireClientNetwork(request);
+    const { settings } = this.#state;
     const needed = getRequiredPermission(access, request.method, settings.security.auth.enabled);
     if (needed === undefined) {
       const { origin } = request.headers;
@@ -168,8 +173,11 @@ export class Guard {
 
   #authenticate(request: FastifyRequest): Principal | Promise<Principal> {
     const { headers, keyring, tokens } = this.#state;
+    if (hasSigV4(request)) return authenticateSigV4(request, keyring, this.#now());
     const credential = readCredential(request, headers);
     if (credential === undefined) {
+      if (request.routeOptions.config.sigV4 === true)
+        throw new SignatureProblem("MissingAuthenticationToken", "set the AWS access key ID to an API key");
       const detail = "send the admin token, an API key or a token as `authorization: Bearer …`, or a key in X-API-Key";
       throw unauthorized(detail);
     }

@@ -35,6 +35,12 @@ interface Entry {
   principal: Principal;
 }
 
+/** An API key whose plain text is known, so that its signatures can be verified. */
+interface SigningKey {
+  secret: string;
+  principal: Principal;
+}
+
 /**
  * Credentials indexed by a keyed digest. Each process generates its own key, so lookup time reveals nothing about a
  * credential; digests are then compared in constant time. The digest input is the credential's SHA-256, because the config
@@ -44,14 +50,19 @@ export class Keyring {
   /** The secret, followed by space for a credential's SHA-256. The length is fixed, so a plain hash of both is enough. */
   readonly #block = Buffer.concat([randomBytes(32), Buffer.alloc(32)]);
   readonly #entries = new Map<string, Entry>();
+  /** By name. Several keys may share one. */
+  readonly #signingKeys = new Map<string, SigningKey[]>();
 
   constructor({ adminToken, formerAdminTokens = [], apiKeys }: Credentials, now: number) {
     for (const token of formerAdminTokens) this.#add(sha256(token), adminPrincipal);
     if (adminToken !== undefined) this.#add(sha256(adminToken), adminPrincipal);
     for (const key of apiKeys) {
       const { key: text, keyHash } = key;
-      if (text !== undefined) this.#add(sha256(text), toPrincipal(key, now));
-      else if (keyHash !== undefined) this.#add(Buffer.from(keyHash, "hex"), toPrincipal(key, now));
+      const principal = toPrincipal(key, now);
+      if (text !== undefined) {
+        this.#add(sha256(text), principal);
+        this.#signingKeys.set(key.name, [...(this.#signingKeys.get(key.name) ?? []), { secret: text, principal }]);
+      } else if (keyHash !== undefined) this.#add(Buffer.from(keyHash, "hex"), principal);
     }
   }
 
@@ -66,6 +77,10 @@ export class Keyring {
   find(digest: Buffer): Principal | undefined {
     const entry = this.#entries.get(digest.toString("base64"));
     return entry !== undefined && timingSafeEqual(entry.digest, digest) ? entry.principal : undefined;
+  }
+
+  findSigningKeys(name: string): readonly SigningKey[] | undefined {
+    return this.#signingKeys.get(name);
   }
 
   #add(credentialHash: Buffer, principal: Principal): void {

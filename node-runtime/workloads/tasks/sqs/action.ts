@@ -1,6 +1,7 @@
 /** What the SQS actions share: their definition, their input and their queue. */
 import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import * as z from "zod";
+import { getClientOrigin } from "../../../http/client-origin.ts";
 import { resolveRequestedTypes } from "../allowed-types.ts";
 import type { TaskComponents } from "../index.ts";
 import type { QueuePolicy } from "../types/type-policies.ts";
@@ -44,8 +45,8 @@ export const queueNamePattern = /^[A-Za-z0-9_-]{1,80}$/;
 /** A cluster has neither accounts nor AWS regions. Those in a request's URLs and ARNs are ignored. */
 export const accountId = "000000000000";
 
-export function formatQueueUrl({ protocol, host }: FastifyRequest, name: string): string {
-  return `${protocol}://${host}/${accountId}/${name}`;
+export function formatQueueUrl(request: FastifyRequest, name: string): string {
+  return `${getClientOrigin(request)}/${accountId}/${name}`;
 }
 
 export function formatQueueArn(name: string): string {

@@ -1,5 +1,6 @@
 /** Errors in SQS's format and with its codes, because SDKs choose exceptions and retries by them. */
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { SignatureProblem } from "../../../http/access/sigv4.ts";
 import { reportError } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 
@@ -13,6 +14,7 @@ const errors = {
   BatchEntryIdsNotDistinct: { code: `${service}BatchEntryIdsNotDistinct` },
   BatchRequestTooLong: { code: `${service}BatchRequestTooLong` },
   EmptyBatchRequest: { code: `${service}EmptyBatchRequest` },
+  IncompleteSignature: {},
   InternalFailure: { status: 500 },
   InvalidAttributeName: {},
   InvalidAttributeValue: {},
@@ -21,13 +23,16 @@ const errors = {
   InvalidMessageContents: {},
   InvalidParameterValueException: { code: "InvalidParameterValue" },
   MessageNotInflight: { code: `${service}MessageNotInflight` },
+  MissingAuthenticationToken: { status: 403 },
   MissingRequiredParameterException: { code: "MissingParameter" },
   QueueDoesNotExist: { code: `${service}NonExistentQueue` },
   QueueNameExists: { code: "QueueAlreadyExists" },
   ReceiptHandleIsInvalid: { status: 404 },
+  RequestExpired: {},
   RequestThrottled: { status: 429 },
   ResourceNotFoundException: { status: 404 },
   ServiceUnavailable: { status: 503 },
+  SignatureDoesNotMatch: { status: 403 },
   TooManyEntriesInBatchRequest: { code: `${service}TooManyEntriesInBatchRequest` },
   UnsupportedOperation: { code: `${service}UnsupportedOperation` },
 } satisfies Record<string, ErrorType>;
@@ -59,11 +64,13 @@ const namesByStatus: Partial<Record<number, ErrorName>> = {
   500: "InternalFailure",
 };
 
-export function describeError({ code: given, statusCode }: ApiProblem): {
+export function describeError(problem: ApiProblem): {
   name: ErrorName;
   code: string;
   status: number;
 } {
+  const { statusCode } = problem;
+  const given = problem instanceof SignatureProblem ? problem.awsCode : problem.code;
   const fallback =
     namesByStatus[statusCode] ?? (statusCode < 500 ? "InvalidParameterValueException" : "ServiceUnavailable");
   const name = Object.hasOwn(errors, given) ? (given as ErrorName) : fallback;
@@ -73,12 +80,15 @@ export function describeError({ code: given, statusCode }: ApiProblem): {
 
 export function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const problem = reportError(error, request);
-  const { name, code, status } = describeError(problem);
+  const isLongBatch = problem.statusCode === 413 && request.url === "/sqs/SendMessageBatch";
+  const { name, code, status } = describeError(isLongBatch ? sqsError("BatchRequestTooLong", "") : problem);
   const message =
     problem.statusCode === 415
       ? `only the JSON protocol (${contentType}) is supported; upgrade the AWS SDK`
       : problem.message;
-  void reply.code(status).headers(problem.headers);
+  // A Celery worker exits if a poll gets 429.
+  const isThrottledPoll = status === 429 && request.routeOptions.config.waits === true;
+  void reply.code(isThrottledPoll ? 503 : status).headers(problem.headers);
   void reply.header("x-amzn-query-error", `${code};${status < 500 ? "Sender" : "Receiver"}`);
   return sendResult(reply, { __type: `com.amazonaws.sqs#${name}`, message });
 }
