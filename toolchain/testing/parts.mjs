@@ -140,6 +140,19 @@ export const parts = {
     ownNetwork: true,
     prepare: "test/qdrant/python.ts",
   },
+  // The AWS clients must not reach AWS.
+  sqs: {
+    folders: [
+      "node-runtime/workloads/tasks",
+      "schema/workloads/tasks",
+      "node-runtime/http/access/sigv4.ts",
+      "docs/sqs.md",
+    ],
+    needs: ["etcd"],
+    debian: ["nginx", "iproute2"],
+    ownNetwork: true,
+    prepare: "test/sqs/python.ts",
+  },
   artifacts: {
     folders: ["node-runtime/workloads/artifacts", "docs/maif-clients.md"],
     needs: ["etcd", "versitygw", "ollama", "oras", "helm", "cosign", "conformance"],

@@ -1,0 +1,52 @@
+/** The examples of docs/sqs.md with both forms of credentials: on one node, and through the load balancer with TLS. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { run, tryRun } from "../support/command.ts";
+import { until } from "../support/until.ts";
+import { type Environment, hashedKey, security, signer, startCluster, startSingleNode } from "./deployment.ts";
+import { readExample, startCelery, startConsumer } from "./examples.ts";
+import { python } from "./python.ts";
+
+async function testExamples(t: TestContext, env: Environment): Promise<void> {
+  const boto3 = `${readExample("boto3")}\nprint(queue)\nsqs.send_message(QueueUrl=queue, MessageBody="order 2")`;
+  const [body, queueUrl = ""] = (await run(python, ["-c", boto3], { env })).split("\n");
+  assert.deepEqual([body, new URL(queueUrl).origin], ["order 1", env.ADDRESS]);
+
+  const workers = [startConsumer(t, env), startCelery(t, env)];
+  await run(python, ["-c", "import tasks; tasks.ship.delay('order 3')"], { env, cwd: env.HOME });
+  const log = () => workers.flatMap((worker) => worker.log).join("\n");
+  await until("both workers have shipped", 30_000, () => {
+    assert.ok(
+      workers.every(({ shipped }) => shipped.length > 0),
+      log(),
+    );
+    return Promise.resolve(true);
+  });
+  assert.deepEqual(
+    workers.map(({ shipped }) => shipped),
+    [["order 2"], ["order 3"]],
+  );
+  assert.doesNotMatch(log(), /0123456789/);
+}
+
+async function testCredentials(t: TestContext, env: Environment): Promise<void> {
+  await t.test("an API key as the access key ID", (step) => testExamples(step, env));
+  await t.test("a signature", (step) => testExamples(step, { ...env, ...signer }));
+  await t.test("wrong credentials", async () => {
+    for (const wrong of [
+      { AWS_ACCESS_KEY_ID: signer.AWS_ACCESS_KEY_ID },
+      { AWS_ACCESS_KEY_ID: "app", AWS_SECRET_ACCESS_KEY: hashedKey },
+    ]) {
+      const { stderr } = await tryRun(python, ["-c", readExample("boto3")], { env: { ...env, ...wrong } });
+      assert.match(stderr, /\(SignatureDoesNotMatch\).*set the access key ID to an API key/);
+    }
+  });
+}
+
+test("on one node", async (t) => {
+  await testCredentials(t, await startSingleNode(t, { security }));
+});
+
+test("on three members, through the load balancer with TLS", async (t) => {
+  await testCredentials(t, (await startCluster(t)).env);
+});
