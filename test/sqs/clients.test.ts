@@ -12,20 +12,23 @@ async function testExamples(t: TestContext, env: Environment): Promise<void> {
   const [body, queueUrl = ""] = (await run(python, ["-c", boto3], { env })).split("\n");
   assert.deepEqual([body, new URL(queueUrl).origin], ["order 1", env.ADDRESS]);
 
+  const delay = (order: string) =>
+    run(python, ["-c", `import tasks; tasks.ship.delay("${order}")`], { env, cwd: env.HOME });
   const workers = [startConsumer(t, env), startCelery(t, env)];
-  await run(python, ["-c", "import tasks; tasks.ship.delay('order 3')"], { env, cwd: env.HOME });
   const log = () => workers.flatMap((worker) => worker.log).join("\n");
-  await until("both workers have shipped", 30_000, () => {
-    assert.ok(
-      workers.every(({ shipped }) => shipped.length > 0),
-      log(),
-    );
-    return Promise.resolve(true);
-  });
-  assert.deepEqual(
-    workers.map(({ shipped }) => shipped),
-    [["order 2"], ["order 3"]],
-  );
+  const waitFor = (expected: string[][]) =>
+    until("the orders are shipped", 30_000, () => {
+      assert.deepEqual(
+        workers.map(({ shipped }) => shipped),
+        expected,
+        log(),
+      );
+      return Promise.resolve(true);
+    });
+  await delay("order 3");
+  await waitFor([["order 2"], ["order 3"]]);
+  await delay("order 4");
+  await waitFor([["order 2"], ["order 3", "order 4"]]);
   assert.doesNotMatch(log(), /0123456789/);
 }
 
@@ -49,4 +52,12 @@ test("on one node", async (t) => {
 
 test("on three members, through the load balancer with TLS", async (t) => {
   await testCredentials(t, (await startCluster(t)).env);
+});
+
+test("the clients retry if the load balancer throttles them", async (t) => {
+  const { env, metricsUrl } = await startCluster(t, { rate_limits: { api: { requests_per_second: 1, burst: 0 } } });
+  // The standard mode retries by the error's name, and not every 429.
+  await testExamples(t, { ...env, AWS_RETRY_MODE: "standard", AWS_MAX_ATTEMPTS: "20" });
+  const metrics = await (await fetch(metricsUrl)).text();
+  for (const status of [429, 503]) assert.match(metrics, new RegExp(`status="${status}"\\} [1-9]`));
 });

@@ -16,6 +16,7 @@ import { python } from "./python.ts";
 /** The nodes have only its hash, as with every key that a stack generates. */
 export const hashedKey = "the-hashed-key/of+the-sqs-clients-0123456789";
 export const signer = { AWS_ACCESS_KEY_ID: "signer", AWS_SECRET_ACCESS_KEY: "the-plain-key-0123456789" } as const;
+export const monitorKey = "the-key-that-finds-the-leader";
 
 const permissions = ["worker", "submitter", "tasks:manage"];
 export const security: Record<string, unknown> = {
@@ -23,6 +24,7 @@ export const security: Record<string, unknown> = {
   api_keys: [
     { name: "app", key_hash: hash("sha256", hashedKey), permissions },
     { name: signer.AWS_ACCESS_KEY_ID, key: signer.AWS_SECRET_ACCESS_KEY, permissions },
+    { name: "monitor", key: monitorKey, permissions: ["readonly"] },
   ],
 };
 
@@ -49,7 +51,10 @@ export async function startSingleNode(t: TestContext, config: Record<string, unk
 }
 
 /** Starts three members behind the load balancer, whose certificate is from a CA like that of a stack. */
-export async function startCluster(t: TestContext): Promise<{ running: RunningCluster; env: Environment }> {
+export async function startCluster(
+  t: TestContext,
+  loadBalancer: object = {},
+): Promise<{ running: RunningCluster; env: Environment; metricsUrl: string }> {
   const running = await RunningCluster.start(t, 3, { security });
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);
   const validity = [Date.now(), Date.now() + 86_400_000] as const;
@@ -62,12 +67,16 @@ export async function startCluster(t: TestContext): Promise<{ running: RunningCl
     name: "test",
     system: "coordinator",
     members: 3,
-    load_balancer: { http_port: http, https_port: https, tls },
+    load_balancer: { http_port: http, https_port: https, tls, ...loadBalancer },
   });
   assert.ok(spec, JSON.stringify(errors));
   const { url } = await startBalancer(t, spec, running.cluster.members, { status, metrics, requests });
   await until("a node is routed", 20_000, async () => (await fetch(`${url}/health`)).ok || undefined);
   const caFile = await write("ca.crt", ca.certificate);
   const env = createEnvironment(t, `https://127.0.0.1:${https}`);
-  return { running, env: { ...env, AWS_CA_BUNDLE: caFile, NODE_EXTRA_CA_CERTS: caFile } };
+  return {
+    running,
+    metricsUrl: `http://127.0.0.1:${metrics}/metrics`,
+    env: { ...env, AWS_CA_BUNDLE: caFile, NODE_EXTRA_CA_CERTS: caFile },
+  };
 }

@@ -24,11 +24,19 @@ export interface Worker {
   /** All other output. */
   log: string[];
   isRunning: () => boolean;
+  /** Resolves with the exit code. */
+  ended: Promise<unknown>;
 }
 
-function startWorker(t: TestContext, command: string, args: string[], cwd: string, env: Environment): Worker {
+export function startWorker(t: TestContext, command: string, args: string[], cwd: string, env: Environment): Worker {
   const child = spawn(command, args, { cwd, env, stdio: ["ignore", "pipe", "pipe"], detached: true });
-  const worker: Worker = { shipped: [], log: [], isRunning: () => (child.exitCode ?? child.signalCode) === null };
+  const ended = once(child, "exit").then(([code]: unknown[]) => code);
+  const worker: Worker = {
+    shipped: [],
+    log: [],
+    isRunning: () => (child.exitCode ?? child.signalCode) === null,
+    ended,
+  };
   for (const stream of [child.stdout, child.stderr]) {
     createInterface(stream).on("line", (line) => {
       const [, order] = /\bshipped (.+)$/.exec(line) ?? [];
@@ -36,7 +44,6 @@ function startWorker(t: TestContext, command: string, args: string[], cwd: strin
       else worker.shipped.push(order);
     });
   }
-  const ended = once(child, "exit");
   t.after(async () => {
     // The process group includes Celery's pool.
     if (worker.isRunning() && child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
@@ -48,7 +55,13 @@ function startWorker(t: TestContext, command: string, args: string[], cwd: strin
 /** Also writes the module `tasks` to the home folder, for producers. */
 export function startCelery(t: TestContext, env: Environment): Worker {
   writeFileSync(join(env.HOME, "tasks.py"), readExample("Celery"));
-  return startWorker(t, python, ["-m", "celery", "-A", "tasks", "worker", "--concurrency=2"], env.HOME, env);
+  return startWorker(
+    t,
+    python,
+    ["-m", "celery", "-A", "tasks", "worker", "--concurrency=2", "--prefetch-multiplier=20"],
+    env.HOME,
+    env,
+  );
 }
 
 export function startConsumer(t: TestContext, env: Environment): Worker {
