@@ -6,15 +6,18 @@ import { startBalancer } from "./running-balancer.ts";
 import { StubNode } from "./stub-node.ts";
 
 /** The nodes hold each request to the queue `hold`. */
-async function start(t: TestContext, loadBalancer: object) {
+async function start(t: TestContext, loadBalancer: Record<string, unknown>) {
   const nodes = await StubNode.startAll(t, 1);
-  for (const node of nodes) node.handler = ({ url }, response) => void (url?.endsWith("/hold") || response.end("{}"));
+  for (const node of nodes)
+    node.handler = ({ url }, response) => {
+      if (url?.endsWith("/hold") !== true) response.end("{}");
+    };
   const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer });
   const send = (action: string, path = "/") =>
     fetch(url + path, { method: "POST", headers: { "x-amz-target": `AmazonSQS.${action}` } });
   const statuses = async (action: string, path?: string) =>
     new Set((await Promise.all(Array.from({ length: 20 }, () => send(action, path)))).map(({ status }) => status));
-  return { send, statuses, isHeld: () => nodes[0]?.received.some((request) => request.url?.endsWith("/hold")) };
+  return { send, statuses, isHeld: () => nodes[0]?.received.some((request) => request.url.endsWith("/hold")) };
 }
 
 test("ReceiveMessage is limited by long_polls, with 503 instead of 429", async (t) => {

@@ -31,7 +31,7 @@ export const security: Record<string, unknown> = {
 export type Environment = Record<string, string> & { ADDRESS: string; HOME: string };
 
 /** The home folder is empty, so that no client finds a real AWS profile. */
-export function createEnvironment(t: TestContext, address: string): Environment {
+function createEnvironment(t: TestContext, address: string): Environment {
   return {
     PATH: process.env["PATH"] ?? "",
     HOME: folderFor(t),

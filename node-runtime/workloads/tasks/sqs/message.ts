@@ -93,7 +93,12 @@ export function parseMessage(
   const delay = input.DelaySeconds === undefined ? queue.delay : input.DelaySeconds * 1000;
   return {
     submission: {
-      ...{ type: queue.name, payload: toJsonText(payload), priority, labels: {}, idempotency: null, timeout: null },
+      type: queue.name,
+      payload: toJsonText(payload),
+      priority,
+      labels: {},
+      idempotency: null,
+      timeout: null,
       notBefore: delay === 0 ? null : now + delay,
       deadline: now + queue.retention,
       maxAttempts: unlimitedAttempts,
