@@ -14,8 +14,9 @@ export interface RouteClass {
    * When a request is retried on another node. `unsent`: only after a connection error or timeout; every response is final.
    * `idempotent`: also after a 502, 503 or 504, even for a conditional PUT or DELETE. A POST or PATCH is never sent twice.
    * `never`: not even after a connection error. Only this keeps nginx from resending a small PUT whose connection broke.
+   * `always`: even a POST, after a broken connection or a 503, however long it has run.
    */
-  retry: "never" | "unsent" | "idempotent";
+  retry: "never" | "unsent" | "idempotent" | "always";
   /** Default: the class shares the capacity of short requests. */
   pool?: LongLivedPool;
   /** By default, excess requests get 429. With either value, `connections.per_client` and `per_node` do not apply. */

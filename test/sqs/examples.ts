@@ -53,8 +53,11 @@ export function startWorker(t: TestContext, command: string, args: string[], cwd
 }
 
 /** Also writes the module `tasks` to the home folder, for producers. */
-export function startCelery(t: TestContext, env: Environment): Worker {
-  writeFileSync(join(env.HOME, "tasks.py"), readExample("Celery"));
+export function startCelery(t: TestContext, env: Environment, { exitsOnFailedPoll = false } = {}): Worker {
+  const program = readExample("Celery");
+  const unpatched = program.replace(/^Channel\._on_messages_ready = .*$/m, "");
+  assert.notEqual(unpatched, program);
+  writeFileSync(join(env.HOME, "tasks.py"), exitsOnFailedPoll ? unpatched : program);
   return startWorker(
     t,
     python,

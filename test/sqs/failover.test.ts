@@ -20,7 +20,10 @@ for name in ["celery", "orders"]:
 test("Celery and sqs-consumer process 10,000 tasks while the leader is killed three times", async (t) => {
   const { running, env } = await startCluster(t);
   await run(python, ["-c", createQueues], { env });
-  const workers = { celery: startCelery(t, { ...env, ...signer }), consumer: startConsumer(t, env) };
+  const workers = {
+    celery: startCelery(t, { ...env, ...signer }, { exitsOnFailedPoll: true }),
+    consumer: startConsumer(t, env),
+  };
   const args = [join(import.meta.dirname, "produce.py"), String(perWorker)];
   const producer = startWorker(t, python, args, env.HOME, { ...env, PYTHONPATH: env.HOME });
   const waitForOrders = async (count: number): Promise<void> => {

@@ -101,7 +101,12 @@ function bodyLimitLocations(spec: ClusterSpec): string[] {
 
 function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: RouteClass): string[] {
   // `never` does not fall back to `@unsent`, which cannot resume a streamed body.
-  const retries = { never: [neverRetry], unsent: retryUnsent(spec), idempotent: retryWrites(spec) };
+  const retries = {
+    never: [neverRetry],
+    unsent: retryUnsent(spec),
+    idempotent: retryWrites(spec),
+    always: retryAlways,
+  };
   return [
     ...retries[retry],
     ...(maxBody === undefined ? [] : [bodyLimit(maxBody.size(spec))]),
@@ -115,6 +120,8 @@ function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: R
 function bodyLimit(size: string): string {
   return `client_max_body_size ${bytes(size)};`;
 }
+
+const retryAlways = ["proxy_next_upstream error timeout http_503 non_idempotent;", "proxy_next_upstream_timeout 0;"];
 
 function onceLines(spec: ClusterSpec): string[] {
   return [neverRetry, ...errorPages(spec, [502, 504]), "error_page 502 504 = @unsent;"];

@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { buildJsonArray, buildJsonObject, type JsonText, splitJson, splitJsonArray } from "../../common/json-text.ts";
+import { createClientSignal } from "../../http/deadlines.ts";
 import { invalidFields, maxErrors } from "../../http/error-handlers.ts";
 import { checkShape } from "../../http/json-body.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
@@ -83,7 +84,7 @@ export function bulkRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         response: { 200: retryResponse, ...problemResponses(400, 429, 503) },
       },
     },
-    async (request) => retryAll(request, request.body, deps),
+    async (request, reply) => retryAll(request, request.body, deps, createClientSignal(reply)),
   );
 }
 
@@ -143,6 +144,7 @@ async function retryAll(
   request: FastifyRequest,
   body: z.output<typeof retryBody>,
   deps: TaskComponents,
+  signal: AbortSignal,
 ): Promise<z.output<typeof retryResponse>> {
   const { service, submitter, ledgers, now } = deps;
   const { status, type, limit } = body;
@@ -162,7 +164,7 @@ async function retryAll(
       return [transition, actor];
     });
   };
-  const outcome = await changeAll(deps, { status, types, matches, limit, cursor }, retryOne, request.signal);
+  const outcome = await changeAll(deps, { status, types, matches, limit, cursor }, retryOne, signal);
   const next = outcome.nextCursor === null ? null : `${began}.${outcome.nextCursor}`;
   return { retried: outcome.changed, skipped: outcome.skipped, next_cursor: next };
 }

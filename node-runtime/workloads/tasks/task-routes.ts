@@ -65,7 +65,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
   app.post(
     base,
     {
-      config: { ...submitAccess, keepsText: ["payload"] },
+      config: { ...submitAccess, keepsText: ["payload"], bare: true },
       schema: {
         tags,
         summary: "Submit a task",

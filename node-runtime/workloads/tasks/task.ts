@@ -28,6 +28,7 @@ export const actions = [
   "maintenance-disable",
   "dead-letter",
   "redrive",
+  "deadline-change",
   "type-pause",
   "type-resume",
   "type-configure",
@@ -200,8 +201,18 @@ export function operationBody(operation: Operation): Record<string, unknown> {
   };
 }
 
+/** A response has up to seven times, mostly of the last few seconds, and `toISOString` is slow. */
+const formattedSeconds = new Map<number, string>();
+
 export function formatTime(time: number | null): string | null {
-  return time === null ? null : new Date(time).toISOString();
+  if (time === null) return null;
+  const second = Math.floor(time / 1000);
+  let start = formattedSeconds.get(second);
+  if (start === undefined) {
+    if (formattedSeconds.size >= 64) formattedSeconds.clear();
+    formattedSeconds.set(second, (start = new Date(second * 1000).toISOString().slice(0, -4)));
+  }
+  return `${start}${String(Math.floor(time) - second * 1000).padStart(3, "0")}Z`;
 }
 
 // Task ids: UUIDs of version 7 (RFC 9562), so that ids sort by the time of submission.

@@ -209,6 +209,12 @@ export function redrive({ task }: TaskState, type: string, deadline: number | nu
   return { action: "redrive", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 
+/** @returns null if the task is finished or already has this deadline */
+export function changeDeadline({ task, claim: activeClaim }: TaskState, deadline: number): Transition | null {
+  if (isFinal(task.status) || task.deadline === deadline) return null;
+  return { action: "deadline-change", after: { task: { ...task, deadline }, claim: activeClaim } };
+}
+
 /** Moves a scheduled task to pending once its delay has passed. */
 export function due(state: TaskState, now: number): Transition | null {
   const { task } = state;

@@ -61,7 +61,7 @@ export const heartbeatResponse = z.object({ id: z.string(), claim: claimResponse
 const tags = ["tasks: workers"];
 const permission = "tasks:work";
 /** A rejected heartbeat or result would make the task run again. */
-const heldClaim = { permission, rateLimit: "exempt" } as const;
+const heldClaim = { permission, rateLimit: "exempt", bare: true } as const;
 const fenced = "Responds with 409 `fencing-token-stale` if the claim has ended or another claim holds the task.";
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
@@ -71,7 +71,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
   app.post(
     `${base}/claim`,
     {
-      config: { waits: true, permission },
+      config: { waits: true, permission, bare: true },
       schema: {
         tags,
         summary: "Claim tasks",

@@ -15,7 +15,10 @@ export const tasksWorkload: TypedWorkload<typeof shape> = {
   routes: {
     table,
     rateLimitErrors,
-    untimed: ["/api/(v1/)?tasks/(claim|retry)", "/sqs/(ReceiveMessage|PurgeQueue|DeleteQueue|StartMessageMoveTask)"],
+    untimed: [
+      "/api/(v1/)?tasks/(claim|retry)",
+      "/sqs/(ReceiveMessage|SetQueueAttributes|PurgeQueue|DeleteQueue|StartMessageMoveTask)",
+    ],
     openApiFile: "openapi.json",
   },
   permissions: {

@@ -12,6 +12,8 @@ const write = { kind: "write", upstream: "leader", retry: "unsent" } as const;
 export const table: NonNullable<WorkloadRoutes["table"]> = {
   classes: {
     claim: { ...write, pool: "longPolls" },
+    // A Celery worker exits if a poll fails. The messages of a lost response become visible again.
+    receive: { ...write, pool: "longPolls", retry: "always" },
     // A rejected heartbeat or result would make the task run again, which adds to the load.
     report: { ...write, rateLimit: "exempt" },
   },
@@ -23,7 +25,7 @@ export const table: NonNullable<WorkloadRoutes["table"]> = {
     url: sqsUrlPattern,
     header,
     matches: [
-      { value: `${sqsAction}ReceiveMessage$`, class: "claim" },
+      { value: `${sqsAction}ReceiveMessage$`, class: "receive" },
       { value: `${sqsAction}(?:DeleteMessage|ChangeMessageVisibility)(?:Batch)?$`, class: "report" },
     ],
   },

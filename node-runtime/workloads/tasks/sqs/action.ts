@@ -1,5 +1,5 @@
 /** What the SQS actions share: their definition, their input and their queue. */
-import type { FastifyContextConfig, FastifyRequest } from "fastify";
+import type { FastifyContextConfig, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
 import { getClientOrigin } from "../../../http/client-origin.ts";
 import { resolveRequestedTypes } from "../allowed-types.ts";
@@ -10,6 +10,7 @@ import { invalidParameter, sqsError } from "./errors.ts";
 export interface Call {
   readonly deps: TaskComponents;
   readonly request: FastifyRequest;
+  readonly reply: FastifyReply;
 }
 
 export interface Action {

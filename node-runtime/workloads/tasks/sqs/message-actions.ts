@@ -1,7 +1,9 @@
 /** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
+import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
+import { NoQuorumError, StoreUnavailableError } from "../../../store/errors.ts";
 import { getActor, toMilliseconds } from "../route-common.ts";
 import { acknowledge } from "../transitions.ts";
 import { accountId, type Action, type Call, defineAction, getQueue, parseInput, type Queue } from "./action.ts";
@@ -20,6 +22,7 @@ const send = { permission: "tasks:submit" };
 const report = { permission: "tasks:work", rateLimit: "exempt" } as const;
 
 const maxVisibilitySeconds = 43_200;
+const maxElectionMilliseconds = 8_000;
 const maxBatchBytes = 1_048_576;
 
 const QueueUrl = z.string();
@@ -69,32 +72,53 @@ export const messageActions: Readonly<Record<string, Action>> = {
       MessageSystemAttributeNames: names,
       MessageAttributeNames: names,
     },
-    async (call, input) => {
-      const { deps, request } = call;
-      const queue = await getQueue(call, input.QueueUrl);
-      const { maxClaim, maxWait } = deps.settings();
-      const lease = toMilliseconds(input.VisibilityTimeout) ?? queue.lease;
-      const tasks = await deps.dispatcher.claim({
-        workerId: getActor(request),
-        types: [queue.name],
-        limit: Math.min(input.MaxNumberOfMessages, maxClaim),
-        wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait),
-        // Otherwise one response could contain a message twice.
-        lease: Math.max(lease, 1_000),
-        signal: request.signal,
-      });
-      if (lease === 0)
-        await Promise.allSettled(tasks.map(({ task, claim }) => makeVisible(call, task.id, claim?.token ?? 0)));
-      const wanted = {
-        system: [...input.AttributeNames, ...input.MessageSystemAttributeNames],
-        user: input.MessageAttributeNames,
-      };
-      return tasks.length === 0 ? {} : { Messages: tasks.map((located) => formatMessage(located, wanted)) };
-    },
+    (call, input) =>
+      waitOutElection(call, async (elapsed) => {
+        const { deps, request } = call;
+        const queue = await getQueue(call, input.QueueUrl);
+        const { maxClaim, maxWait } = deps.settings();
+        const lease = toMilliseconds(input.VisibilityTimeout) ?? queue.lease;
+        const tasks = await deps.dispatcher.claim({
+          workerId: getActor(request),
+          types: [queue.name],
+          limit: Math.min(input.MaxNumberOfMessages, maxClaim),
+          wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait) - elapsed,
+          // Otherwise one response could contain a message twice.
+          lease: Math.max(lease, 1_000),
+          signal: request.signal,
+        });
+        if (lease === 0)
+          await Promise.allSettled(tasks.map(({ task, claim }) => makeVisible(call, task.id, claim?.token ?? 0)));
+        const wanted = {
+          system: [...input.AttributeNames, ...input.MessageSystemAttributeNames],
+          user: input.MessageAttributeNames,
+        };
+        return tasks.length === 0 ? {} : { Messages: tasks.map((located) => formatMessage(located, wanted)) };
+      }),
   ),
   ...defineReport("DeleteMessage", deletion, deleteMessage),
   ...defineReport("ChangeMessageVisibility", visibilityChange, changeVisibility),
 };
+
+/** A Celery worker exits if a poll fails, so a receive is repeated through an election. A longer outage is an error. */
+async function waitOutElection(
+  { deps, request }: Call,
+  receive: (elapsed: number) => Promise<object>,
+): Promise<object> {
+  const began = performance.now();
+  let failingSince: number | undefined;
+  for (let elapsed = 0; ; elapsed = performance.now() - began) {
+    try {
+      return await receive(elapsed);
+    } catch (error) {
+      failingSince ??= performance.now();
+      const isTransient = error instanceof StoreUnavailableError || error instanceof NoQuorumError;
+      const limit = Math.min(maxElectionMilliseconds, deps.settings().maxWait / 2);
+      if (!isTransient || performance.now() - failingSince > limit || request.signal.aborted) throw error;
+      await delay(100);
+    }
+  }
+}
 
 /** Defines an action on a received message, and its batch form. */
 function defineReport<Entry>(

@@ -3,7 +3,7 @@ import { createHash, hash } from "node:crypto";
 import * as z from "zod";
 import { toJsonText } from "../../../common/json-text.ts";
 import type { LocatedTask } from "../layout.ts";
-import type { Task } from "../task.ts";
+import { getEnqueueTime, type Task } from "../task.ts";
 import type { Submission } from "../transitions.ts";
 import { accountId, formatQueueArn, missingParameter, parseInput, type Queue } from "./action.ts";
 import { invalidParameter, sqsError } from "./errors.ts";
@@ -182,7 +182,7 @@ export function formatMessage(
   const { body, attributes = {}, trace_header, group_id } = readPayload(task);
   const system = Object.entries({
     SenderId: task.message?.sender ?? accountId,
-    SentTimestamp: String(task.submittedAt),
+    SentTimestamp: String(getEnqueueTime(task)),
     ApproximateReceiveCount: String(task.attempts),
     ApproximateFirstReceiveTimestamp: String(task.message?.firstClaimedAt ?? task.startedAt),
     AWSTraceHeader: trace_header,

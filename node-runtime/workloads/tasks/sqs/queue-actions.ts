@@ -3,12 +3,13 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import * as z from "zod";
 import { anyPermission } from "../../../http/access/permissions.ts";
+import { createClientSignal } from "../../../http/deadlines.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { getAllowedTypes } from "../allowed-types.ts";
 import { changeAll } from "../bulk-changes.ts";
 import { getActor, takePage } from "../route-common.ts";
-import type { Task } from "../task.ts";
-import { redrive } from "../transitions.ts";
+import { getEnqueueTime, type Task } from "../task.ts";
+import { changeDeadline, redrive } from "../transitions.ts";
 import type { QueuePolicy } from "../types/type-policies.ts";
 import {
   type Action,
@@ -89,10 +90,12 @@ export const queueActions: Readonly<Record<string, Action>> = {
       return Object.keys(Attributes).length === 0 ? {} : { Attributes };
     },
   ),
-  SetQueueAttributes: defineAction(manage, { QueueUrl, Attributes: strings }, async (call, input) => {
+  SetQueueAttributes: defineAction(manageMessages, { QueueUrl, Attributes: strings }, async (call, input) => {
     const { name } = await getQueue(call, input.QueueUrl);
     const attributes = await parseAttributes(call, name, input.Attributes);
-    return updateQueue(call, name, (queue) => ({ ...queue, ...attributes, modifiedAt: call.deps.now() }));
+    await updateQueue(call, name, (queue) => ({ ...queue, ...attributes, modifiedAt: call.deps.now() }));
+    if (attributes.retention !== undefined) await applyRetention(call, name, attributes.retention);
+    return {};
   }),
   ListQueueTags: defineLookup({}, { QueueUrl }, async (call, input) => {
     const { tags: Tags } = await getQueue(call, input.QueueUrl);
@@ -115,9 +118,11 @@ export const queueActions: Readonly<Record<string, Action>> = {
   }),
   DeleteQueue: defineAction(manageMessages, { QueueUrl }, async (call, input) => {
     const queue = await getQueue(call, input.QueueUrl);
-    // The queue goes last, so that an interrupted request can be repeated.
+    // The first purge can be repeated if it is interrupted. The second is for the messages that were sent meanwhile.
     await purge(call, queue);
-    return updateQueue(call, queue.name, () => undefined);
+    await updateQueue(call, queue.name, () => undefined);
+    await purge(call, queue);
+    return {};
   }),
   StartMessageMoveTask: defineAction(
     manageMessages,
@@ -172,21 +177,47 @@ async function updateQueue(
   return {};
 }
 
-/** Deletes the unfinished tasks that were submitted before the request. */
-async function purge({ deps, request }: Call, { name }: Queue): Promise<void> {
-  request.deletion = { queue: name };
-  const began = deps.now();
-  const query = { types: [name], matches: (task: Task) => task.submittedAt <= began };
-  const remove = (task: Task): Promise<void> => deps.service.purge(task.id, getActor(request));
+/** Changes the unfinished tasks of a queue until none matches. */
+async function changeUnfinished(
+  { deps, reply }: Call,
+  name: string,
+  matches: (task: Task) => boolean,
+  change: (task: Task) => Promise<unknown>,
+): Promise<void> {
+  const signal = createClientSignal(reply);
   // A task can move to a status that has already been visited.
   for (let found = 1; found > 0;) {
     found = 0;
     for (const status of ["scheduled", "pending", "running", "pending"] as const) {
       if (((await deps.counts.current(status)).get(name)?.[status] ?? 0) === 0) continue;
-      const { changed, skipped } = await changeAll(deps, { ...query, status }, remove, request.signal);
+      const { changed, skipped } = await changeAll(deps, { types: [name], status, matches }, change, signal);
       found += changed + skipped;
     }
   }
+}
+
+/** Deletes the unfinished tasks that were submitted before the call. */
+function purge(call: Call, { name }: Queue): Promise<void> {
+  const { deps, request } = call;
+  request.deletion = { queue: name };
+  const began = deps.now();
+  const remove = (task: Task): Promise<void> => deps.service.purge(task.id, getActor(request));
+  return changeUnfinished(call, name, (task) => task.submittedAt <= began, remove);
+}
+
+/** As in SQS, a retention period applies to existing messages too. Raising it is how a backlog is saved. */
+function applyRetention(call: Call, name: string, retention: number): Promise<void> {
+  const { deps, request } = call;
+  const began = deps.now();
+  const getDeadline = (task: Task): number => getEnqueueTime(task) + retention;
+  const isOutdated = (task: Task): boolean =>
+    (task.message ?? task.deadLetter) !== undefined && task.submittedAt <= began && task.deadline !== getDeadline(task);
+  return changeUnfinished(call, name, isOutdated, ({ id }) =>
+    deps.service.change(id, (located) => [
+      located.task.type === name ? changeDeadline(located, getDeadline(located.task)) : null,
+      getActor(request),
+    ]),
+  );
 }
 
 async function getByArn(call: Call, name: string | undefined): Promise<Queue> {
@@ -213,7 +244,7 @@ async function moveMessages(call: Call, source: Queue, destination: Queue | unde
     });
   };
   const matches = (task: Task): boolean => task.queuedAt <= began;
-  await changeAll(deps, { status: "pending", types: [source.name], matches }, move, request.signal);
+  await changeAll(deps, { status: "pending", types: [source.name], matches }, move, createClientSignal(call.reply));
   if (withoutSource > 0)
     throw invalidParameter(
       `${withoutSource} messages were sent directly to this queue and stay there; set DestinationArn.`,

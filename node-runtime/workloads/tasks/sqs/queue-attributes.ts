@@ -103,7 +103,8 @@ export async function formatAttributes(
   const { redrive } = queue;
   const isWanted = (name: string): boolean => names.includes("All") || names.includes(name);
   const needsCounts = Object.keys(counters).some(isWanted);
-  const counts = (needsCounts ? (await deps.counts.current()).get(queue.name) : undefined) ?? emptyLedger.counts;
+  const counts =
+    (needsCounts ? (await deps.counts.current("scheduled")).get(queue.name) : undefined) ?? emptyLedger.counts;
   const all: Record<string, string | number | undefined> = {
     ...Object.fromEntries(Object.entries(numbers).map(([name, { field, unit }]) => [name, queue[field] / unit])),
     ...Object.fromEntries(Object.entries(counters).map(([name, status]) => [name, counts[status]])),

@@ -47,7 +47,7 @@ export function sqsRoutes(parent: FastifyInstance, deps: TaskComponents): void {
     for (const [name, { config, run }] of Object.entries(actions)) {
       const options = { config: { ...config, sigV4: true, bare: true }, schema: { hide: true } };
       app.post<{ Body: Buffer | undefined }>(`/sqs/${name}`, options, async (request, reply) =>
-        sendResult(reply, await run({ deps, request }, parseBody(request.body))),
+        sendResult(reply, await run({ deps, request, reply }, parseBody(request.body))),
       );
     }
     done();
