@@ -11,7 +11,7 @@ import { type LocatedTask, queuePrefix, typeQueuePrefix } from "./layout.ts";
 import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
 import { getEnqueueTime } from "./task.ts";
 import { claim, deadLetter, passDeadline, release, type Transition } from "./transitions.ts";
-import { type Candidate, CandidateReader, candidatesPerQueue } from "./types/candidates.ts";
+import { type Candidate, CandidateReader } from "./types/candidates.ts";
 import type { RedrivePolicy } from "./types/type-policies.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
 
@@ -30,12 +30,12 @@ export interface ClaimRequest {
 }
 
 /** Maximum tasks assigned per round, about what fits in one transaction. */
-const tasksPerRound = candidatesPerQueue;
+const tasksPerRound = 64;
 
 /** Maximum queues read per round. */
 const queuesPerRound = 32;
 
-/** Rounds in which a request may lose every task to other nodes before it is rejected with a retry hint. */
+/** Rounds in which a request may lose every task to other nodes before it is rejected with a retry hint. A long poll keeps waiting. */
 const maximumLostRounds = 8;
 
 interface Waiter {
@@ -230,6 +230,7 @@ export class ClaimDispatcher {
     const outcome = await writer.write(located, transition, { actor: workerId, guards, shared: gate.shared });
     if (!outcome.committed) {
       metrics.conflict();
+      this.#candidates.reportConflict();
       return "lost";
     }
     if (this.#waiters.all.has(waiter)) waiter.claimed.push(outcome.located);
@@ -260,7 +261,8 @@ export class ClaimDispatcher {
       else if (waiter.overLimit) waiter.finish(createTooManyWaitersError(this.#deps.settings().maxWaiting));
     } else if (results.every((result) => result === "lost")) {
       waiter.lostRounds += 1;
-      if (waiter.lostRounds === maximumLostRounds) waiter.finish(createContentionError());
+      if (waiter.lostRounds >= maximumLostRounds && waiter.timedOut)
+        waiter.finish(waiter.request.wait > 0 ? undefined : createContentionError());
     } else waiter.lostRounds = 0;
     if (results.length > 0) this.#waiters.wake(waiter);
   }

@@ -11,7 +11,10 @@ import { followUpRead } from "../follow-up-reads.ts";
 import { gatePrefix, getTaskIdFromKey, queueOrder, queuePrefix, typeQueuePrefix } from "../layout.ts";
 import { hasLimit, type TypePolicy } from "./type-policies.ts";
 
-export const candidatesPerQueue = 64;
+const candidatesPerQueue = 64;
+
+/** After a lost race, a node prefers its own share of the tasks for this long. */
+const contentionMilliseconds = 1_000;
 
 /** As many claims as fit in one transaction. Those in a second one would find the gate changed. */
 const maxLimitedClaims = 20;
@@ -50,6 +53,13 @@ interface RateWindow {
 interface Round {
   readonly gates: Map<string, Promise<Gate>>;
   readonly admitted: Map<Gate, Set<string>>;
+  readonly share: Share | undefined;
+}
+
+/** This node's position among the nodes. */
+interface Share {
+  readonly index: number;
+  readonly count: number;
 }
 
 export class CandidateReader {
@@ -60,6 +70,7 @@ export class CandidateReader {
   /** For types at their rate limit. */
   readonly #timers = new Map<string, NodeJS.Timeout>();
   #rotation = 0;
+  #lostAt = Number.NEGATIVE_INFINITY;
 
   /** @param wake called when a type that was at a limit may have capacity again */
   constructor(deps: TaskContext, wake: (type: string) => void) {
@@ -74,12 +85,18 @@ export class CandidateReader {
     for (const timer of this.#timers.values()) clearTimeout(timer);
   }
 
+  /** Call it if another node has claimed a candidate first. */
+  reportConflict(): void {
+    this.#lostAt = performance.now();
+  }
+
   /** Returns the first claimable tasks of each queue that has any. */
   async read(queues: ReadonlySet<string>): Promise<Map<string, readonly Candidate[]>> {
-    const round: Round = { gates: new Map(), admitted: new Map() };
+    const round: Round = { gates: new Map(), admitted: new Map(), share: this.#getShare() };
+    const limit = candidatesPerQueue * Math.min(round.share?.count ?? 1, 4);
     const heads = await Promise.all(
       [...queues].map(async (prefix) => {
-        const { entries, more } = await this.#deps.store.range({ prefix, limit: candidatesPerQueue });
+        const { entries, more } = await this.#deps.store.range({ prefix, limit });
         const candidates = await this.#admit(entries, round, prefix === queuePrefix);
         // Tasks that cannot be claimed may hide those of other types.
         const isBlocked = prefix === queuePrefix && more && candidates.length < entries.length;
@@ -89,6 +106,13 @@ export class CandidateReader {
     return new Map(heads.filter(([, candidates]) => candidates.length > 0));
   }
 
+  #getShare(): Share | undefined {
+    if (performance.now() - this.#lostAt > contentionMilliseconds) return undefined;
+    const { cluster, nodeId } = this.#deps;
+    const ids = cluster.nodes().flatMap((node) => (node.isReachable ? [node.nodeId] : []));
+    return ids.length > 1 ? { index: ids.sort().indexOf(nodeId), count: ids.length } : undefined;
+  }
+
   async #admit(entries: readonly Entry[], round: Round, forAnyType: boolean): Promise<Candidate[]> {
     const types = [...new Set(entries.map(({ value }) => value))];
     const gates = await Promise.all(types.map((type) => this.#getGate(type, round)));
@@ -96,7 +120,7 @@ export class CandidateReader {
       const gate = gates[types.indexOf(value)];
       if (gate === undefined || (forAnyType && gate.policy.queue?.isDeadLetterQueue)) return [];
       const id = getTaskIdFromKey(key);
-      return reserve(round, gate, id) ? [{ id, order: queueOrder(key), revision: modRevision, gate }] : [];
+      return reserve(round, gate, id) ? [{ id, order: getOrder(key, gate, round), revision: modRevision, gate }] : [];
     });
   }
 
@@ -120,7 +144,16 @@ export class CandidateReader {
         types.slice(first, first + typesPerStep).map(async (type) => {
           const { entries, more } = await store.range({ prefix: typeQueuePrefix(type), limit, ...followUpRead });
           const candidates = await this.#admit(entries, round, true);
-          return { candidates, end: more && candidates.length === limit ? candidates.at(-1)?.order : undefined };
+          return {
+            candidates,
+            end:
+              more && candidates.length === limit
+                ? candidates
+                    .map(({ order }) => order)
+                    .sort()
+                    .at(-1)
+                : undefined,
+          };
         }),
       );
       // Beyond the end of a truncated head, better tasks may be unread.
@@ -178,6 +211,17 @@ export class CandidateReader {
     };
     this.#timers.set(type, setTimeout(wake, Math.max(delay, 1)).unref());
   }
+}
+
+/**
+ * Nodes that all take the oldest tasks lose most of their transactions to each other. While that happens, each one takes
+ * its own share of the head first. Priorities still apply.
+ */
+function getOrder(key: string, gate: Gate, { share }: Round): string {
+  const order = queueOrder(key);
+  if (share === undefined) return order;
+  const isOwn = gate.shared !== undefined || Number.parseInt(key.slice(-6), 16) % share.count === share.index;
+  return order.replace("/", isOwn ? "/0" : "/1");
 }
 
 function reserve({ admitted }: Round, gate: Gate, id: string): boolean {
