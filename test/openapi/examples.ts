@@ -47,9 +47,20 @@ export async function prepareTasks(send: Send): Promise<Examples> {
   const examples: Examples = {};
   for (const base of ["/api/tasks", "/api/v1/tasks"]) {
     await submit("pending");
+    const [types, schedules] = ["task-types", "schedules"].map((name) => base.replace(/tasks$/, name));
+    const schedule = async (name: string): Promise<Example> => {
+      await send("PUT", `/api/schedules/report/${name}`, { cron: "@yearly" });
+      return { type: "report", name };
+    };
     Object.assign(examples, {
       [`POST ${base}`]: { body: { type: "build", payload: { target: "all" }, labels: { team: "test" } } },
       [`POST ${base}/claim`]: { body: { worker_id: "worker", types: ["pending"] } },
+      [`POST ${base}/batch`]: { body: { tasks: [{ type: "build" }] } },
+      [`POST ${base}/retry`]: { body: { type: "build" } },
+      [`PATCH ${types}/{type}`]: { type: "limited", body: { concurrency: 2 } },
+      [`GET ${schedules}/{type}/{name}`]: await schedule("read"),
+      [`PUT ${schedules}/{type}/{name}`]: { type: "report", name: "put", body: { cron: "@yearly" } },
+      [`DELETE ${schedules}/{type}/{name}`]: await schedule(`deleted-${base.length}`),
       [`GET ${base}/{id}`]: { id: await submit("read") },
       [`DELETE ${base}/{id}`]: { id: await submit("canceled") },
       [`POST ${base}/{id}/cancel`]: { id: await submit("canceled"), body: { reason: "not needed" } },

@@ -25,6 +25,10 @@ async function prepareTasks(send: Send): Promise<Case[]> {
   await repeat(200, 4, (at) => send("PUT", `/api/v1/kv/large/${at}`, payload));
   return [
     fixed("GET /api/tasks?limit=1000", "1,000 tasks of 256 KiB"),
+    fixed("GET /api/tasks?label=a=b", "a filter that rejects 1,000 tasks of 256 KiB"),
+    fixed("POST /api/tasks/batch", "1,000 tasks with idempotency keys", () => ({
+      tasks: times(1_000, (at) => ({ type: `type-${at}`, idempotency_key: "k", payload: "x".repeat(900) })),
+    })),
     fixed("GET /api/v1/kv?limit=1000&prefix=large/", "values of 256 KiB"),
     fixed("POST /api/tasks/claim", "100 tasks of 256 KiB", () => ({ worker_id: "w", types: ["large"], limit: 100 })),
     fixed(
