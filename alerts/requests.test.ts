@@ -40,11 +40,16 @@ test("counts all requests except probes and region requests", () => {
   ]);
 });
 
-test("excludes task claims from latency", () => {
+test("excludes task claims and bulk retries from latency", () => {
   const timed = routes.filter(
     (route) => matches(clientRequests.route, route) && !matches(timedRequests("coordinator").route, route),
   );
-  assert.deepEqual(timed.sort(), ["/api/tasks/claim", "/api/v1/tasks/claim"]);
+  assert.deepEqual(timed.sort(), [
+    "/api/tasks/claim",
+    "/api/tasks/retry",
+    "/api/v1/tasks/claim",
+    "/api/v1/tasks/retry",
+  ]);
 });
 
 test("excludes artifact transfers from latency, but not manifests and lists", () => {

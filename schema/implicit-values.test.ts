@@ -43,6 +43,8 @@ const values: Record<string, [unknown, unknown]> = {
   "security.localAdmin": [true, false],
   "security.addressRateLimit.burstSize": [20, 10],
   "monitoring.metricsHost": ["127.0.0.1", "0.0.0.0"],
+  "tasks.retention.failedTasks": ["7d", "30d"],
+  "tasks.retention.maxFailedTasks": [100_000, 10],
   "backup.keep.minimum": [3, 9],
   "backup.storage.path": ["/data-backups", "/backups"],
   "backup.storage.prefix": ["orders", "other"],

@@ -103,7 +103,7 @@ test("an operation lists the errors of the request hooks and body parsers", asyn
   const find = await readOperations("coordinator");
   const listStatuses = (method: string, path: string) => Object.keys(find(method, path).responses).join(" ");
   assert.equal(listStatuses("get", "/api/v1/health"), "200 503");
-  assert.equal(listStatuses("get", "/api/v1/tasks/stats"), "200 401 403 429 503 504");
+  assert.equal(listStatuses("get", "/api/v1/maintenance"), "200 401 403 429 503 504");
   assert.equal(listStatuses("post", "/api/v1/tasks/claim"), "200 400 401 403 413 415 429 503 504");
 });
 

@@ -99,7 +99,12 @@ test("derives admin routes from the system's paths", () => {
 
 test("never retries writes that are unsafe to retry", () => {
   const text = nginxConfig(createSpec(), nodes);
-  assert.ok(!text.includes("non_idempotent"));
+  // An SQS receive loses nothing if it is sent twice.
+  const resending = text.split("location ").filter((location) => location.includes("non_idempotent"));
+  assert.deepEqual(
+    resending.map((location) => location.split(" ")[0]),
+    ["@receive"],
+  );
   assert.match(text, /location @once \{[^]*?proxy_next_upstream off;[^]*?error_page 502 504 = @unsent;/);
 });
 

@@ -67,6 +67,8 @@ test("finds each checked option at the right position in a node's file", () => {
       "restore.revision",
       "restore.copied",
       "tasks.default_deadline",
+      "tasks.retention.failed_tasks",
+      "tasks.retention.max_failed_tasks",
       "inference.limits.max_output_tokens",
       "vectors.replication_factor",
       "vectors.cache.metadata",
