@@ -109,6 +109,8 @@ const labelSets: Readonly<Record<string, readonly Readonly<Record<string, string
   recovery_conditions: [{ condition: "split-brain" }, { condition: "slow-follower" }],
   build_info: [{ version: "0.1.0", system: "a", engine: "etcd" }],
   tasks: [{ status: "pending" }, { status: "running" }],
+  tasks_by_type: [{ type: "report", status: "pending" }],
+  task_transitions_total: [{ type: "report", action: "complete" }],
   tasks_rejected_total: [{ reason: "queue-full" }],
   inference_requests_total: [{ operation: "chat", model: "llama3.2:1b", code: "200" }],
   inference_refused_total: [{ reason: "queue-full" }, { reason: "quota" }],

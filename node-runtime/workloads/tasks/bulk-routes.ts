@@ -4,7 +4,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { buildJsonArray, buildJsonObject, type JsonText, splitJson, splitJsonArray } from "../../common/json-text.ts";
 import { createClientSignal } from "../../http/deadlines.ts";
-import { invalidFields, maxErrors } from "../../http/error-handlers.ts";
+import { invalidFields, maxErrors, toProblem } from "../../http/error-handlers.ts";
 import { checkShape } from "../../http/json-body.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
@@ -26,7 +26,7 @@ const retryBody = taskFilter.extend({
   labels: submissionBody.shape.labels.describe("A task must have all of these labels"),
   deadline: time.nullable().optional().describe("Replaces the old deadlines; null means no deadline"),
   limit: z.int().min(1).max(maxRetries).default(maxRetries),
-  cursor: pageQuery.shape.cursor,
+  cursor: pageQuery.shape.cursor.nullable(),
 });
 
 const retryResponse = z.object({
@@ -79,7 +79,7 @@ export function bulkRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         tags,
         summary: "Requeue the failed or cancelled tasks that match a filter",
         description:
-          "Oldest first. A task that fails again in the meantime is not retried twice, also on later pages. After an error, the tasks that were requeued stay queued.",
+          "Oldest first. A task that fails again in the meantime is not retried twice, also on later pages. If an error interrupts it, the error has `retried` and `next_cursor` too.",
         body: retryBody,
         response: { 200: retryResponse, ...problemResponses(400, 429, 503) },
       },
@@ -150,7 +150,9 @@ async function retryAll(
   const { status, type, limit } = body;
   const deadline = body.deadline === undefined ? undefined : parseDeadline(body.deadline, now());
   // The cursor starts with the time of the first request.
-  const [, began = now(), cursor = body.cursor] = /^(\d{1,16})\.(.+)$/.exec(body.cursor ?? "") ?? [];
+  const [, began = now(), position = body.cursor ?? ""] = /^(\d{1,16})\.(.*)$/.exec(body.cursor ?? "") ?? [];
+  const cursor = position === "" ? undefined : position;
+  let retried = 0;
   const filter = compileFilter({ ...body, labels: Object.entries(body.labels ?? {}) });
   const matches = (task: Task): boolean => (task.finishedAt ?? 0) <= Number(began) && filter?.(task) !== false;
   const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
@@ -163,8 +165,20 @@ async function retryAll(
       submitter.assertCapacity(1);
       return [transition, actor];
     });
+    retried += 1;
   };
-  const outcome = await changeAll(deps, { status, types, matches, limit, cursor }, retryOne, signal);
+  const outcome = await changeAll(deps, { status, types, matches, limit, cursor }, retryOne, signal).catch(
+    (error: unknown) => {
+      if (retried === 0) throw error;
+      const { code, title, statusCode: status, message, headers, cause } = toProblem(error);
+      const members = { retried, next_cursor: `${began}.${position}` };
+      throw new ApiProblem({ code, title, status }, `${retried} tasks were requeued before this error: ${message}`, {
+        headers,
+        members,
+        cause,
+      });
+    },
+  );
   const next = outcome.nextCursor === null ? null : `${began}.${outcome.nextCursor}`;
   return { retried: outcome.changed, skipped: outcome.skipped, next_cursor: next };
 }

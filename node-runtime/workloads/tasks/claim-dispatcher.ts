@@ -9,7 +9,6 @@ import type { TaskContext } from "./context.ts";
 import { followUpRead } from "./follow-up-reads.ts";
 import { type LocatedTask, queuePrefix, typeQueuePrefix } from "./layout.ts";
 import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
-import { getEnqueueTime } from "./task.ts";
 import { claim, deadLetter, passDeadline, release, type Transition } from "./transitions.ts";
 import { type Candidate, CandidateReader } from "./types/candidates.ts";
 import type { RedrivePolicy } from "./types/type-policies.ts";
@@ -244,7 +243,7 @@ export class ClaimDispatcher {
     if (task.attempts - (task.deadLetter?.attempts ?? 0) < maxAttempts) return null;
     const { policies, now } = this.#deps;
     const { queue } = (await policies.read(type, followUpRead)).policy;
-    return queue === undefined ? null : deadLetter(located, type, getEnqueueTime(task) + queue.retention, now());
+    return queue === undefined ? null : deadLetter(located, type, queue.retention, now());
   }
 
   /** Releases a claim whose client disconnected during the commit. */

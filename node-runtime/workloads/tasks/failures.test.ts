@@ -66,6 +66,16 @@ describe("failed tasks", () => {
     assertRejected(await call(app, "POST", `${base}/retry?type=b`, { typ: "b" }), 400, "invalid-request");
     assert.partialDeepStrictEqual(await recount(store), { pending: 3, failed: 4 });
   });
+
+  it("that do not all fit into the queue are counted in the error, which has a cursor", async (test) => {
+    const { app } = await openApp(test, { max_queued: 2 });
+    for (let n = 0; n < 3; n += 1) await run(app, {}, "fail", { error: "declined", retryable: false });
+    const full = await call(app, "POST", `${base}/retry`, { cursor: null });
+    assertRejected(full, 429, "queue-full");
+    await claimOne(app);
+    const rest = await call(app, "POST", `${base}/retry`, { cursor: full.body["next_cursor"] });
+    assert.deepEqual([full.body["retried"], rest.body["retried"]], [2, 1]);
+  });
 });
 
 describe("an oversized report", () => {

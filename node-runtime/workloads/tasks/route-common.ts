@@ -12,7 +12,10 @@ export function getActor({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">):
 /** Any JSON value. A route that accepts one must list it in `config.keepsText`. */
 export const json = z.custom<JsonText>(() => true).meta({ description: "Any JSON value" });
 
-export const time = z.iso.datetime({ offset: true });
+export const time = z.iso.datetime({
+  offset: true,
+  error: "must be a time like 2026-01-31T12:00:00Z or 2026-01-31T13:00:00+01:00; in a URL, write + as %2B",
+});
 
 export const delaySeconds = z.number().min(0).max(315_360_000);
 
@@ -24,7 +27,7 @@ export const typeName = z
   .string()
   .regex(
     /^[A-Za-z0-9_-][A-Za-z0-9._:-]{0,79}$/,
-    "must be 1 to 80 letters, digits, dots, colons, hyphens and underscores",
+    "must be 1 to 80 letters, digits, dots, colons, hyphens and underscores, and not start with a dot or a colon",
   )
   .describe("The kind of work, for example `build`. Workers can claim tasks by type");
 

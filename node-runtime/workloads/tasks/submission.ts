@@ -50,7 +50,9 @@ export function parseSubmission(body: SubmissionBody, settings: TaskSettings, no
   }
   const maxAttempts = body.max_attempts ?? settings.retry.maxAttempts;
   if (maxAttempts > settings.retry.maxAttempts) {
-    throw invalid(`max_attempts must be at most ${settings.retry.maxAttempts}, got ${maxAttempts}`);
+    throw invalid(
+      `max_attempts must be at most ${settings.retry.maxAttempts} (tasks.retry.max_attempts), got ${maxAttempts}`,
+    );
   }
   if (body.not_before !== undefined && body.delay_seconds !== undefined) {
     throw invalid("set either delay_seconds or not_before, but not both");

@@ -16,6 +16,7 @@ import {
   type Action,
   type Claim,
   type EndedClaim,
+  getEnqueueTime,
   isFinal,
   type Task,
   type TaskError,
@@ -121,11 +122,11 @@ export function complete(state: TaskState, token: number, result: JsonText, now:
 }
 
 /**
- * Completes a task whatever its current claim, as deleting a message does.
- * @returns null if the task is already finished
+ * Completes a task whatever its current claim, as deleting a message does, even if it failed because its last claim expired.
+ * @returns null if the task is otherwise finished
  */
 export function acknowledge({ task, claim: activeClaim }: TaskState, now: number): Transition | null {
-  if (isFinal(task.status)) return null;
+  if (isFinal(task.status) && !(task.status === "failed" && task.error?.reason === "claim-expired")) return null;
   const next: Task = { ...task, status: "completed", notBefore: null, error: null, finishedAt: now };
   const after = activeClaim === null ? { task: next, claim: null } : endClaim(next, activeClaim, "complete");
   return { action: "complete", after };
@@ -145,7 +146,7 @@ export function fail(
   const isDone = hasRejectedResult(activeClaim);
   const error: TaskError = { reason: isDone ? "result-too-large" : "error", message, details };
   const task: Task = { ...state.task, error };
-  const willRetry = failure.retryable && !isDone && task.attempts < task.maxAttempts && !isPast(task.deadline, now);
+  const willRetry = failure.retryable && !isDone && hasAttemptsLeft(task) && !isPast(task.deadline, now);
   const next: Task = !willRetry
     ? { ...task, status: "failed", finishedAt: now }
     : retryAfter === 0
@@ -180,7 +181,7 @@ export function expire(state: TaskState, now: number): Transition | null {
   const error = getExpiryError(task, activeClaim);
   // A rejected error report may have said that the task is not retryable.
   const isLastAttempt =
-    activeClaim.rejectedReport !== undefined || (task.attempts >= task.maxAttempts && !isPast(task.deadline, now));
+    activeClaim.rejectedReport !== undefined || (!hasAttemptsLeft(task) && !isPast(task.deadline, now));
   const next: Task = isLastAttempt
     ? { ...task, status: "failed", error, finishedAt: now }
     : requeue({ ...task, error }, now);
@@ -192,20 +193,32 @@ function getExpiryError(task: Task, { workerId, rejectedReport }: Claim): TaskEr
   return { reason: "claim-expired", message, details: jsonNull, ...rejectedReport };
 }
 
+/** Inspecting a dead-letter queue must not remove its tasks. */
+function hasAttemptsLeft(task: Task): boolean {
+  return task.attempts < task.maxAttempts || task.deadLetter !== undefined;
+}
+
+/** A message gets the retention of its new queue. Any other task keeps its submitter's deadline. */
+function getMovedDeadline(task: Task, retention: number): number | null {
+  return task.message === undefined ? task.deadline : getEnqueueTime(task) + retention;
+}
+
 /** The work is done, so another attempt would repeat its side effects. */
 function hasRejectedResult({ rejectedReport }: Claim): boolean {
   return rejectedReport?.reason === "result-too-large";
 }
 
 /** Moves a pending task to a dead-letter queue. */
-export function deadLetter({ task }: TaskState, type: string, deadline: number | null, now: number): Transition {
+export function deadLetter({ task }: TaskState, type: string, retention: number, now: number): Transition {
+  const deadline = getMovedDeadline(task, retention);
   const moved = { ...task, type, deadline, deadLetter: { source: task.type, attempts: task.attempts } };
   return { action: "dead-letter", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 
 /** Moves a pending task out of a dead-letter queue, and resets its attempts. */
-export function redrive({ task }: TaskState, type: string, deadline: number | null, now: number): Transition {
-  const moved = { ...task, type, deadline, deadLetter: undefined, restartedAt: now, attempts: 0, error: null };
+export function redrive({ task }: TaskState, type: string, retention: number, now: number): Transition {
+  const reset = { ...task, type, deadLetter: undefined, restartedAt: now, attempts: 0, error: null };
+  const moved = { ...reset, deadline: getMovedDeadline(reset, retention) };
   return { action: "redrive", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 

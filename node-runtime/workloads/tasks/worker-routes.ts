@@ -1,5 +1,5 @@
 /** Worker routes for tasks: claim, heartbeat, complete, fail, release. */
-import type { FastifyInstance } from "fastify";
+import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
@@ -16,7 +16,7 @@ import {
   typeName,
 } from "./route-common.ts";
 import { recordOversizedReport } from "./oversized-reports.ts";
-import { resolveRequestedTypes } from "./allowed-types.ts";
+import { getAllowedTypes, resolveRequestedTypes } from "./allowed-types.ts";
 import { claimBody, taskBody } from "./task.ts";
 
 const leaseSeconds = z.number().min(1).max(43_200).optional();
@@ -89,7 +89,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       }
       const tasks = await dispatcher.claim({
         workerId,
-        types: resolveRequestedTypes(request, [...new Set(types)]),
+        types:
+          types.length > 0 ? resolveRequestedTypes(request, [...new Set(types)]) : await getDefaultTypes(request, deps),
         limit,
         wait: Math.min(wait * 1000, maxWait),
         lease: toMilliseconds(request.body.lease_seconds),
@@ -178,4 +179,13 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       return sendJson(reply, taskBody(located, true));
     },
   );
+}
+
+/** Returns the caller's types without dead-letter queues, unless it has no others. Empty means all types. */
+async function getDefaultTypes(request: FastifyRequest, { policies }: TaskComponents): Promise<readonly string[]> {
+  const allowed = getAllowedTypes(request);
+  if (allowed.length <= 1) return allowed;
+  const stored = await Promise.all(allowed.map((type) => policies.read(type)));
+  const types = allowed.filter((_, index) => stored[index]?.policy.queue?.isDeadLetterQueue !== true);
+  return types.length === 0 ? allowed : types;
 }

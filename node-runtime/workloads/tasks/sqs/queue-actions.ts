@@ -138,6 +138,8 @@ export const queueActions: Readonly<Record<string, Action>> = {
       const destination =
         DestinationArn === undefined ? undefined : await getByArn(call, parseQueueArn(DestinationArn));
       if (destination?.name === source.name) throw invalidParameter("The source and the destination must differ.");
+      if (destination === undefined && source.isDeadLetterQueue === undefined)
+        throw invalidParameter("Source queue must be configured as a Dead Letter Queue.");
       await moveMessages(call, source, destination);
       return { TaskHandle: randomUUID() };
     },
@@ -211,7 +213,7 @@ function applyRetention(call: Call, name: string, retention: number): Promise<vo
   const began = deps.now();
   const getDeadline = (task: Task): number => getEnqueueTime(task) + retention;
   const isOutdated = (task: Task): boolean =>
-    (task.message ?? task.deadLetter) !== undefined && task.submittedAt <= began && task.deadline !== getDeadline(task);
+    task.message !== undefined && task.submittedAt <= began && task.deadline !== getDeadline(task);
   return changeUnfinished(call, name, isOutdated, ({ id }) =>
     deps.service.change(id, (located) => [
       located.task.type === name ? changeDeadline(located, getDeadline(located.task)) : null,
@@ -240,7 +242,7 @@ async function moveMessages(call: Call, source: Queue, destination: Queue | unde
     const { name, retention } = destination ?? (await getByArn(call, deadLetter?.source));
     await deps.service.change(id, (located) => {
       const isWaiting = located.task.type === source.name && located.task.status === "pending";
-      return [isWaiting ? redrive(located, name, deps.now() + retention, deps.now()) : null, getActor(request)];
+      return [isWaiting ? redrive(located, name, retention, deps.now()) : null, getActor(request)];
     });
   };
   const matches = (task: Task): boolean => task.queuedAt <= began;

@@ -48,9 +48,16 @@ it("a dead letter is hidden from workers for all types, and its retention restar
   await sqs("CreateQueue", { QueueName: "q", Attributes: { RedrivePolicy } });
   await sqs("SendMessage", { QueueUrl: "q", MessageBody: "poison" });
   assert.deepEqual([await receive("q"), await receive("q")], [["poison"], []]);
-  assert.deepEqual((await call(app, "POST", "/api/tasks/claim", { worker_id: "w" })).body, { tasks: [] });
+  for (const types of [undefined, "q,dlq"])
+    assert.deepEqual((await call(app, "POST", "/api/tasks/claim", { worker_id: "w" }, types)).body, { tasks: [] });
   await wait(3);
   await sqs("StartMessageMoveTask", { SourceArn: arn("dlq") });
   await wait(3);
   assert.deepEqual([await receive("q"), await receive("q"), await receive("dlq")], [["poison"], [], ["poison"]]);
+
+  await sqs("PurgeQueue", { QueueUrl: "dlq" });
+  const { id } = (await call(app, "POST", "/api/tasks", { type: "q", payload: "native", max_attempts: 2 })).body;
+  for (const queue of ["q", "q", "dlq", "dlq", "dlq"]) await receive(queue);
+  const { body } = await call(app, "GET", `/api/tasks/${String(id)}`);
+  assert.partialDeepStrictEqual(body, { type: "dlq", status: "pending", attempts: 4, deadline: null });
 });

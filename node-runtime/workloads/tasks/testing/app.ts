@@ -24,7 +24,7 @@ export async function openApp(test: TestContext, options: Record<string, unknown
   // Stands in for a credential that is limited to types.
   app.addHook("onRequest", (request, _reply, done) => {
     const { "x-task-type": type } = request.headers;
-    if (type !== undefined) Object.assign(request, { holderLimits: { taskTypes: [type] } });
+    if (type !== undefined) Object.assign(request, { holderLimits: { taskTypes: String(type).split(",") } });
     done();
   });
   const admin: string[] = [];
@@ -43,7 +43,7 @@ export interface TestResponse {
   headers: Record<string, unknown>;
 }
 
-/** @param type limits the credential to this task type */
+/** @param type limits the credential to these task types, separated by commas */
 export async function call(
   app: FastifyInstance,
   method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE",

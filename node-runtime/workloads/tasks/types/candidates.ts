@@ -234,7 +234,9 @@ function reserve({ admitted }: Round, gate: Gate, id: string): boolean {
 
 /** A window starts with the first claim after the previous one. One far in the future is from a clock that was set back. */
 function getWindow(stored: RateWindow | undefined, { rateLimit }: TypePolicy, now: number): RateWindow {
-  const period = rateLimit?.period ?? 0;
+  // This window has long ended if a limit is set later.
+  if (rateLimit === undefined) return { start: 0, claims: 0 };
+  const { period } = rateLimit;
   const isOpen = stored !== undefined && now < stored.start + period && now > stored.start - period - 5_000;
   return isOpen ? stored : { start: now, claims: 0 };
 }
