@@ -44,7 +44,7 @@ describe("submitting", () => {
     const assertRejected = (body: object, code: string, message: RegExp) =>
       assert.rejects(tasks.service.submit({ type: "build", ...body }, "client"), { code, message });
     await assertRejected({ priority: 10 }, "invalid-request", /priority must be between 0 and 9, got 10/);
-    await assertRejected({ max_attempts: 4 }, "invalid-request", /max_attempts must be at most 3, got 4/);
+    await assertRejected({ max_attempts: 4 }, "invalid-request", /at most 3 \(tasks.retry.max_attempts\), got 4/);
     await assertRejected({ deadline: "2001-01-01T00:00:00Z" }, "invalid-request", /deadline must be later than/);
     await assertRejected(
       { payload: toJsonText("é".repeat(600)) },
