@@ -71,8 +71,10 @@ const zodCompilers = { buildValidator: () => validatorCompiler, buildSerializer:
 /** Builds the app. `serverFactory` creates its HTTP or HTTPS server; the default is plain HTTP. */
 export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFactory): Promise<FastifyInstance> {
   const { api } = deps.config.current;
-  const hasHostnames = api.trustedProxies.some((entry) => !entry.includes("/"));
-  const proxies = hasHostnames ? new TrustedProxies(api.trustedProxies, deps.now) : undefined;
+  const proxies = new TrustedProxies(api.trustedProxies, deps.now);
+  deps.config.subscribe(() => {
+    proxies.configure(deps.config.current.api.trustedProxies);
+  });
   const rewriteUrl = deps.slot.workload.rewriteUrl?.bind(deps.slot.workload);
   const options: FastifyServerOptions = {
     ...(rewriteUrl === undefined ? {} : { rewriteUrl: (request) => rewriteUrl(request.url ?? "/", request) }),
@@ -84,10 +86,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
     genReqId: getRequestId,
     requestIdHeader: false,
     bodyLimit: parseSize(api.bodyLimit),
-    trustProxy:
-      proxies === undefined
-        ? api.trustedProxies.length > 0 && [...api.trustedProxies]
-        : (address: string) => proxies.trusts(address),
+    trustProxy: (address: string) => proxies.trusts(address),
     // During shutdown, requests on keep-alive connections are still served before the connection closes.
     return503OnClosing: false,
     clientErrorHandler: handleClientError,
@@ -102,7 +101,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   acceptJson(app);
   registerErrorHandlers(app);
   registerAliases(app);
-  if (proxies !== undefined) registerTrustedProxies(app, proxies);
+  registerTrustedProxies(app, proxies);
   deps.tracing?.traceRequests(app);
   registerRequestHooks(app, deps);
   registerDestructiveRouteChecks(app);

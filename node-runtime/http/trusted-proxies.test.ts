@@ -28,6 +28,18 @@ test("trusts only the configured networks and the current addresses of a name", 
   assert.deepEqual(trusted(), [true, false, false, false, true]);
 });
 
+test("a reload replaces the entries, and a pending lookup does not bring back a removed name", async (t) => {
+  const { promise, resolve } = Promise.withResolvers<string[]>();
+  const proxies = createProxies(t, () => promise);
+  proxies.configure(["192.0.2.7/32"]);
+  resolve(["172.18.0.5"]);
+  await proxies.refresh();
+  assert.deepEqual(
+    ["192.0.2.7", "10.1.2.3", "172.18.0.5"].map((address) => proxies.trusts(address)),
+    [true, false, false],
+  );
+});
+
 test("a request from a new address waits for a lookup that starts after it", async (t) => {
   const pending: ((addresses: string[]) => void)[] = [];
   const proxies = createProxies(t, () => new Promise((resolve) => pending.push(resolve)));

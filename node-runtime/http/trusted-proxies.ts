@@ -32,30 +32,41 @@ interface ForwardedRequest {
 }
 
 export class TrustedProxies {
-  readonly #networks: readonly string[];
-  readonly #resolved: Map<string, { addresses: readonly string[]; at: number }>;
+  #networks: readonly string[] = [];
+  readonly #resolved = new Map<string, { addresses: readonly string[]; at: number }>();
   readonly #dnsLookup: DnsLookup;
   readonly #now: () => number;
   /** Lookups that are still pending after their timeout. A second one for the same name would also hang. */
   readonly #pending = new Map<string, Promise<readonly string[]>>();
   readonly #untrusted = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
-  #trusted: NetworkCheck;
+  #trusted: NetworkCheck = () => false;
   /** Whether the latest lookup of some name ended without a result. */
   #isIncomplete = false;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
   constructor(entries: readonly string[], now: () => number, dnsLookup = systemLookup) {
-    this.#networks = entries.filter((entry) => entry.includes("/"));
-    this.#resolved = new Map(
-      entries.filter((entry) => !entry.includes("/")).map((name) => [name, { addresses: [], at: 0 }]),
-    );
-    this.#trusted = createNetworkCheck(this.#networks);
     this.#now = now;
     this.#dnsLookup = dnsLookup;
     this.#timer = setInterval(() => void this.refresh(), refreshMilliseconds);
     this.#timer.unref();
+    this.configure(entries);
+  }
+
+  /** Whether the trusted addresses can change between two reloads. */
+  get hasNames(): boolean {
+    return this.#resolved.size > 0;
+  }
+
+  /** Replaces the entries. A name that stays keeps its addresses. */
+  configure(entries: readonly string[]): void {
+    this.#networks = entries.filter((entry) => entry.includes("/"));
+    const names = entries.filter((entry) => !entry.includes("/"));
+    for (const name of this.#resolved.keys()) if (!names.includes(name)) this.#resolved.delete(name);
+    for (const name of names) this.#resolved.set(name, this.#resolved.get(name) ?? { addresses: [], at: 0 });
+    this.#untrusted.clear();
+    this.#updateTrusted();
     void this.refresh();
   }
 
@@ -119,27 +130,34 @@ export class TrustedProxies {
   async #resolveAll(): Promise<void> {
     let isIncomplete = false;
     await Promise.all(
-      [...this.#resolved].map(async ([name, before]) => {
+      // Entries are updated in place, so that a lookup does not bring back a name that a reload has removed.
+      [...this.#resolved].map(async ([name, entry]) => {
         try {
-          const addresses = await withTimeout(this.#resolve(name), lookupTimeoutMs);
-          this.#resolved.set(name, { addresses, at: this.#now() });
+          entry.addresses = await withTimeout(this.#resolve(name), lookupTimeoutMs);
+          entry.at = this.#now();
         } catch (error) {
           if ((error as NodeJS.ErrnoException).code !== "ENOTFOUND") isIncomplete = true;
-          else if (before.at + maxStaleMs <= this.#now()) this.#resolved.set(name, { addresses: [], at: before.at });
+          else if (entry.at + maxStaleMs <= this.#now()) entry.addresses = [];
         }
       }),
     );
     this.#isIncomplete = isIncomplete;
-    this.#trusted = createNetworkCheck([
-      ...this.#networks,
-      ...[...this.#resolved.values()].flatMap(({ addresses }) => addresses),
-    ]);
+    this.#updateTrusted();
+  }
+
+  #updateTrusted(): void {
+    const all = [...this.#networks, ...[...this.#resolved.values()].flatMap(({ addresses }) => addresses)];
+    this.#trusted = all.length === 0 ? () => false : createNetworkCheck(all);
   }
 }
 
 /** Pins the client address of each request before anything reads it, so that later lookups cannot change it. */
 export function registerTrustedProxies(app: FastifyInstance, proxies: TrustedProxies): void {
   app.addHook("onRequest", (request, _reply, done) => {
+    if (!proxies.hasNames) {
+      done();
+      return;
+    }
     const pinAddress = (): void => {
       Object.defineProperty(request, "ip", { value: request.ip });
       done();

@@ -53,7 +53,7 @@ export const api = section(
     trustedProxies: option(z.array(z.union([cidr(), host(proxy)], proxy)).default([]), {
       description:
         "Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted.",
-      apply: "rolling",
+      apply: "hot",
       example: ["10.0.0.0/8", "load-balancer"],
     }),
     bodyLimit: option(size({ min: "1Ki", max: "1Gi" }).default("1Mi"), {
