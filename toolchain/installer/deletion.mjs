@@ -16,7 +16,7 @@ import { storedData } from "./stored-data.mjs";
  */
 
 /** The types that run something. */
-export const workloadTypes = /:(?:NodeProcess|NodeUnit|Container|StatefulSet|Deployment|CronJob)$/;
+export const workloadTypes = /:(?:NodeProcess|NodeUnit|ServiceUnit|Container|StatefulSet|Deployment|CronJob)$/;
 
 /**
  * Call it before the deletion: it checks which directories exist.

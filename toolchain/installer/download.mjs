@@ -111,7 +111,7 @@ export async function downloadRelease(release, folder, onProgress) {
     return;
   }
   onProgress("unpacking");
-  await unpack(file, folder);
+  await unpack(file, folder, release.tree);
 }
 
 /**
@@ -119,15 +119,16 @@ export async function downloadRelease(release, folder, onProgress) {
  * the executables or a `bin` folder. The system's tar also reads zip files on macOS and Windows.
  * @param {string} file
  * @param {string} folder
+ * @param {boolean} tree keeps the other files too
  */
-async function unpack(file, folder) {
+async function unpack(file, folder, tree = false) {
   const unpacked = join(folder, "unpacked");
   mkdirSync(unpacked);
   const result = await capture("tar", ["-xf", file, "-C", unpacked]);
   if (result.code !== 0) throw new Error(`tar cannot unpack ${file}: ${result.stderr.trim()}`);
   const names = readdirSync(unpacked, { withFileTypes: true });
   const only = names.length === 1 && names[0]?.isDirectory() ? join(unpacked, names[0].name) : unpacked;
-  const programs = existsSync(join(only, "bin")) ? join(only, "bin") : only;
+  const programs = !tree && existsSync(join(only, "bin")) ? join(only, "bin") : only;
   if (programs !== only && existsSync(join(only, "lib"))) {
     // The executables load their libraries from ../lib, so both folders are kept and the executables are linked.
     for (const name of ["bin", "lib"]) renameSync(join(only, name), join(folder, name));

@@ -5,6 +5,7 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { executableName } from "./locate.mjs";
 import { capture } from "./process.mjs";
+import { toLinuxGoArch } from "./releases.mjs";
 import { minimumGoVersion } from "./tools.mjs";
 import { isAtLeast } from "./versions.mjs";
 
@@ -85,9 +86,11 @@ function errorLines(text) {
  * @param {import("./tools.mjs").GoBuild} build
  * @param {string} folder
  * @param {(text: string) => void} onProgress
+ * @param {string} [linuxArch] cross-compiles for a Linux host
  */
-export async function goBuild(build, folder, onProgress) {
-  const env = { ...process.env, ...goSettings };
+export async function goBuild(build, folder, onProgress, linuxArch) {
+  const target = linuxArch ? { GOOS: "linux", GOARCH: toLinuxGoArch("linux", linuxArch) } : {};
+  const env = { ...process.env, ...goSettings, ...target };
   const cwd = join(folder, `source-${basename(build.folder)}`);
   cpSync(sourceFolder(build), cwd, { recursive: true });
   for (const { module, path } of build.fromModules ?? []) {

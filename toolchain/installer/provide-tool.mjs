@@ -43,7 +43,9 @@ export async function ensureTool(tool, failures = []) {
   if (tool.builds.length > 0) return ensureBuilt(tool, reasons);
   throw new Problem(`Installing ${tool.name} ${tool.version}`, reasons.join("\n"), [
     `install it yourself: ${tool.install}`,
-    "install micromamba (https://mamba.readthedocs.io), then run this again to get it from conda-forge",
+    ...(tool.condaPackages
+      ? ["install micromamba (https://mamba.readthedocs.io), then run this again to get it from conda-forge"]
+      : []),
   ]);
 }
 
@@ -54,7 +56,7 @@ export async function ensureTool(tool, failures = []) {
  */
 export async function ensureDownloaded(tool) {
   const release = resolveRelease(tool);
-  if (!release) return { reason: `download: no ${tool.name} is published for ${process.platform} on ${process.arch}` };
+  if (!release) return { reason: `download: no ${tool.name} is published for ${getPlatform(tool).join(" on ")}` };
   const folder = releaseDirectory(tool, release);
   if (existsSync(folder)) return { folder };
   if (await findCachedBuild(tool)) return { reason: "built earlier" };
@@ -68,10 +70,27 @@ export async function ensureDownloaded(tool) {
 
 /**
  * @param {Tool} tool
- * @returns {Release | Release[] | undefined} its official release for this host
+ * @returns {[string, string]} the operating system and the architecture that it must run on
  */
-export function resolveRelease({ release, version }) {
-  return release?.(version, process.platform, process.arch);
+function getPlatform({ linuxArch }) {
+  return linuxArch ? ["linux", linuxArch] : [process.platform, process.arch];
+}
+
+/**
+ * @param {Tool} tool
+ * @returns {string[]} what distinguishes its cache folder from that of the tool for this host
+ */
+function getForeignPlatform(tool) {
+  const [platform, architecture] = getPlatform(tool);
+  return platform === process.platform && architecture === process.arch ? [] : [platform, architecture];
+}
+
+/**
+ * @param {Tool} tool
+ * @returns {Release | Release[] | undefined} its official release
+ */
+export function resolveRelease(tool) {
+  return tool.release?.(tool.version, ...getPlatform(tool));
 }
 
 /**
@@ -79,10 +98,11 @@ export function resolveRelease({ release, version }) {
  * @param {Release | Release[]} release
  * @returns {string} its folder in the cache
  */
-function releaseDirectory(tool, release) {
+export function releaseDirectory(tool, release) {
   const [{ archive, program } = { archive: "", program: "" }] = [release].flat();
   const isVersioned = !program && archive.includes(tool.version);
-  const name = isVersioned ? archive.replace(/\.(tar\.gz|tgz|zip)$/, "") : `${tool.name}-v${tool.version}`;
+  const unversioned = [`${tool.name}-v${tool.version}`, ...getForeignPlatform(tool)].join("-");
+  const name = isVersioned ? archive.replace(/\.(tar\.gz|tgz|zip)$/, "") : unversioned;
   return join(toolsDirectory(), name);
 }
 
@@ -101,7 +121,8 @@ export async function ensureFromConda(tool, env = process.env) {
   const label = `${tool.name} from conda-forge`;
   return tryInstall("conda-forge", `installing ${label}`, `installed ${label}`, folder, () =>
     publishDirectory(dirname(dirname(folder)), async (temporary) => {
-      const from = ["--override-channels", "--channel", "conda-forge"];
+      const platform = tool.linuxArch ? ["--platform", tool.linuxArch === "x64" ? "linux-64" : "linux-aarch64"] : [];
+      const from = ["--override-channels", "--channel", "conda-forge", ...platform];
       const args = ["create", "--yes", "--prefix", join(temporary, "prefix"), ...from, ...(tool.condaPackages ?? [])];
       const result = await capture(micromamba, args, { env, timeout: 600_000 });
       if (result.code !== 0) throw new Error(result.stderr.trim().split("\n").at(-1));
@@ -114,9 +135,11 @@ export async function ensureFromConda(tool, env = process.env) {
  * @param {Tool} tool
  * @param {NodeJS.ProcessEnv} env
  */
-function condaFolder({ name, condaPackages }, env = process.env) {
+function condaFolder(tool, env = process.env) {
+  if (!tool.condaPackages) return undefined;
+  const key = contentKey([], [...tool.condaPackages, ...getForeignPlatform(tool)]);
   // micromamba rejects an existing folder as the prefix.
-  return condaPackages && join(toolsDirectory(env), `${name}-conda-${contentKey([], condaPackages)}`, "prefix", "bin");
+  return join(toolsDirectory(env), `${tool.name}-conda-${key}`, "prefix", "bin");
 }
 
 /**
@@ -195,7 +218,7 @@ function buildDirectory(tool, goVersion) {
     ...buildFlags(build),
     ...(build.fromModules ?? []).map(({ module, path }) => `${module}/${path}`),
   ]);
-  const key = contentKey(tool.builds.map(sourceFolder), [...builds, process.platform, process.arch]);
+  const key = contentKey(tool.builds.map(sourceFolder), [...builds, ...getPlatform(tool)]);
   return join(toolsDirectory(), `${tool.name}-${key}-${goVersion}`);
 }
 
@@ -215,7 +238,7 @@ function announceBuild({ name, version, install, buildTime = "a few minutes" }) 
 async function build(tool, directory) {
   await publishDirectory(directory, async (temporary) => {
     for (const part of tool.builds) {
-      const work = (/** @type {(detail: string) => void} */ update) => goBuild(part, temporary, update);
+      const work = (/** @type {(detail: string) => void} */ update) => goBuild(part, temporary, update, tool.linuxArch);
       try {
         await withProgress(`building ${part.binary} with Go`, work, `built ${part.binary}`);
       } catch (error) {

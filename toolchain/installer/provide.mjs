@@ -167,21 +167,24 @@ export async function ensureCrane() {
 }
 
 /**
- * Ensures a Linux Node.js of this version for images: from the installed npm package `node`, else from the npm registry.
+ * Ensures a Linux Node.js of this version for images and hosts: from the installed npm package `node`, else from the npm
+ * registry.
  * @param {string} version
+ * @param {string} architecture
  * @returns {Promise<string>} the executable
  */
-export async function ensureNode(version) {
+export async function ensureNode(version, architecture = process.arch) {
   const found = findPackages("node", dirname(fileURLToPath(import.meta.url)))
     .filter((installed) => installed.version === version)
     .map(({ folder }) => join(folder, "bin", "node"))
     .find((file) => existsSync(file));
-  if (found) return found;
-  const name = `node-linux-${process.arch}`;
+  if (found && process.platform === "linux" && architecture === process.arch) return found;
+  const name = `node-linux-${architecture}`;
   const directory = join(toolsDirectory(), `${name}-${version}`);
   const program = join(directory, "node_modules", name, "bin", "node");
   if (existsSync(program)) return program;
-  const options = ["--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
+  // Without --force, npm rejects a package for a different platform.
+  const options = ["--force", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
   const install = () =>
     publishDirectory(directory, async (temporary) => {
       const args = ["install", "--prefix", temporary, ...options, `${name}@${version}`];

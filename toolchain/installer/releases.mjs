@@ -4,8 +4,8 @@
  * @typedef {(version: string, platform: string, architecture: string) => Release | Release[] | undefined} ReleaseResolver takes
  * the platform and architecture names of `process`; returns an array if each executable is published separately, and
  * undefined if no release is published
- * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string }} Release if `program` is set, the
- * download is a bare executable, which is saved under that name
+ * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string, tree?: boolean }} Release if `program`
+ * is set, the download is a bare executable, which is saved under that name; `tree` keeps all files of the archive
  */
 
 /**

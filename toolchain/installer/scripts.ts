@@ -10,6 +10,7 @@ export interface Scripts {
   "backend.mjs": typeof import("./backend.mjs");
   "cache.mjs": typeof import("./cache.mjs");
   "environment.mjs": typeof import("./environment.mjs");
+  "host-programs.mjs": typeof import("./host-programs.mjs");
   "locate.mjs": typeof import("./locate.mjs");
   "problem.mjs": typeof import("./problem.mjs");
   "process.mjs": typeof import("./process.mjs");

@@ -27,6 +27,9 @@ export function storedData({ type, inputs, outputs }) {
       return nodeData(read);
     case "quorumkit:host:NodeUnit":
       return nodeData(read, read("host"));
+    case "quorumkit:host:ServiceUnit":
+      if (read("dataDirectory").value === undefined) return [];
+      return [{ ...directory(read("dataDirectory"), read("host")), onDelete: outcome(read("keepData"), true, false) }];
     case "quorumkit:host:NodeConfigFile":
       // The default backup directory of a container is a volume, which is a resource of its own.
       return backups(read, (path) => (path.value === defaultBackupDirectory(read).value ? undefined : directory(path)));
@@ -81,7 +84,7 @@ export const auxiliaryKinds = [
     "quorumkit",
     "EndpointReady FixedOptions ImagePreflight LeaderLast MembersReady NodeReady RandomToken",
   ),
-  ...qualifyKinds("quorumkit", "PushedImages ServiceAddress ServiceFiles ServiceReady"),
+  ...qualifyKinds("quorumkit", "BalancerTrust HostPreflight PushedImages ServiceAddress ServiceFiles ServiceReady"),
   ...qualifyKinds(
     "kubernetes",
     "Certificate ConfigMap CronJob HorizontalPodAutoscaler NetworkPolicy PodDisruptionBudget",
