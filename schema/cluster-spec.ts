@@ -2,6 +2,7 @@
 import { isMap, layer } from "./kit/maps.ts";
 import * as z from "zod";
 import { autoscaling } from "./concerns/autoscaling.ts";
+import { withHostDefaults } from "./concerns/hosts.ts";
 import { loadBalancer } from "./concerns/load-balancer.ts";
 import { observability } from "./concerns/observability.ts";
 import { placement } from "./concerns/placement.ts";
@@ -101,7 +102,8 @@ export function readClusterSpec(input: unknown): Validation<ClusterSpec> {
  * @param componentKind the component's target, which takes the place of `target.kind`
  */
 export function readClusterArgs(args: unknown, componentKind?: TargetKind): Validation<ClusterSpec> {
-  const given = withTargetKind(withPlatformDefaults(fromArgs(clusterSpecSchema, args)), componentKind);
+  const explicit = withTargetKind(withPlatformDefaults(fromArgs(clusterSpecSchema, args)), componentKind);
+  const given = withHostDefaults(explicit);
   const presets = fromArgs(clusterSpecSchema, mergePresets(given)) as Record<string, unknown>;
   // Skips the rules, because some options (such as api.tls_port) are valid only together with the secure defaults.
   const parsed = parsePartially(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
@@ -119,7 +121,7 @@ export function readClusterArgs(args: unknown, componentKind?: TargetKind): Vali
     given,
     secure ? [] : secureDefaultPaths,
   );
-  return withInactiveWarnings(clusterSpecSchema, validation, given, componentKind ?? validation.value?.target.kind);
+  return withInactiveWarnings(clusterSpecSchema, validation, explicit, componentKind ?? validation.value?.target.kind);
 }
 
 /** The secure defaults depend on the target, so it must be the one that is deployed. Invalid values are left for validation. */
@@ -140,7 +142,7 @@ export function scalesGateways({
 
 /** Parses args without the rules, and also returns the defaults that apply to them. Undefined if they do not match the schema. */
 export function defaultsOf(args: object): { spec: ClusterSpec; defaults: ClusterSpec } | undefined {
-  const given = withPlatformDefaults(fromArgs(clusterSpecSchema, args)) as Record<string, unknown>;
+  const given = withHostDefaults(withPlatformDefaults(fromArgs(clusterSpecSchema, args))) as Record<string, unknown>;
   const presets = fromArgs(clusterSpecSchema, mergePresets(given)) as Record<string, unknown>;
   const { data: spec } = clusterSpecSchema.safeParse(layer(presets, given));
   return spec && { spec, defaults: clusterSpecSchema.parse(layer(secureDefaults(spec), presets, { name: spec.name })) };

@@ -76,6 +76,7 @@ const exemptions: Readonly<Record<string, readonly string[]>> = {
     "target.local_cluster.keep_data",
     "target.compose.keep_data",
     "target.kubernetes.keep_data",
+    "target.hosts.keep_data",
     "model_servers.keep_models",
     "regions.list.[].eks.deletion_protection",
   ],

@@ -4,6 +4,7 @@
  */
 import type { ClusterSpec } from "./cluster-spec.ts";
 import { isLoopback } from "./concerns/loopback.ts";
+import { serviceTargets } from "./kit/option.ts";
 
 /** `machine`: only processes on the same host; `kubernetes`: pods in the Kubernetes cluster; `network`: other hosts. */
 export type NetworkExposure = "machine" | "kubernetes" | "network";
@@ -22,6 +23,8 @@ export function getNetworkExposure({ api, loadBalancer, target }: Spec): Network
       return fromAddress(api.host);
     case "compose":
       return fromAddress(loadBalancer.enabled ? target.compose.publishAddress : "127.0.0.1");
+    case "hosts":
+      return "network";
     case "kubernetes":
       return loadBalancer.serviceType === "ClusterIP" && target.kubernetes.ingress.kind === "none"
         ? "kubernetes"
@@ -31,7 +34,7 @@ export function getNetworkExposure({ api, loadBalancer, target }: Spec): Network
 
 /** Returns the section whose `tls` settings apply to clients: the load balancer's if the target has one. */
 export function clientTlsOf({ loadBalancer, target }: Spec): "api" | "loadBalancer" {
-  const balanced = (target.kind === "compose" || target.kind === "kubernetes") && loadBalancer.enabled;
+  const balanced = serviceTargets.some((kind) => kind === target.kind) && loadBalancer.enabled;
   return balanced ? "loadBalancer" : "api";
 }
 
@@ -54,6 +57,8 @@ export function secureDefaults(spec: Spec): Record<string, unknown> {
   return {
     security: { auth: { enabled: true } },
     ...(sharesHostNetwork ? { monitoring: { metricsHost: "127.0.0.1" } } : {}),
+    // Requests from the load balancer to the nodes cross the network too.
+    ...(kind === "hosts" ? { api: { tls: { enabled: true } } } : {}),
     ...(reach === "network" && !terminatesTlsElsewhere ? { [clientTlsOf(spec)]: { tls: { enabled: true } } } : {}),
   };
 }

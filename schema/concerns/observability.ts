@@ -285,7 +285,7 @@ const exporter = (title: string, description: string, defaultImage: string) =>
   section(
     { title, description },
     {
-      enabled: enabled(true, "Deploys the exporter.", ["compose"]),
+      enabled: enabled(true, "Deploys the exporter.", ["compose", "hosts"]),
       image: image(defaultImage, "the exporter"),
     },
   );
@@ -303,12 +303,12 @@ export const observability = section(
     grafana: grafana.prefault({}),
     nodeExporter: exporter(
       "Node exporter",
-      "Exports host metrics. Only Compose deploys it.",
+      "Exports host metrics. Kubernetes does not deploy it.",
       "prom/node-exporter:v1.13.1",
     ).prefault({}),
     nginxExporter: exporter(
       "nginx exporter",
-      "Exports metrics of the load balancer's nginx. On Kubernetes the load balancer exports them itself, unless you set a different image.",
+      "Exports metrics of the load balancer's nginx. On hosts the load balancer exports them itself, and on Kubernetes too unless you set a different image.",
       nginxExporterImage,
     ).prefault({}),
   },

@@ -1,19 +1,13 @@
 /** Options for the deployment targets. None of them is part of a node config. */
 import * as z from "zod";
 import { host, imageName } from "../kit/address.ts";
-import { duration } from "../kit/duration.ts";
 import { option, section, targetKinds } from "../kit/option.ts";
-import { absolutePath, cidr, port } from "../kit/string-formats.ts";
-import { matching } from "../kit/matching.ts";
+import { cidr, port } from "../kit/string-formats.ts";
+import { hosts } from "./hosts.ts";
 import { kubernetes } from "./kubernetes.ts";
+import { sshOptions, unitOptions } from "./ssh.ts";
 import { keepData, startTimeout, stopTimeout } from "./target-lifecycle.ts";
 import { defaultImages } from "./default-images.ts";
-
-const account = () =>
-  matching(
-    /^[a-z_][a-z0-9_-]{0,31}$/,
-    "a user name: up to 32 lower-case letters, digits and _ -, starting with a letter or _",
-  );
 
 const container = section(
   { title: "Container", description: "Runs the node as a container on a Docker host, using @pulumi/docker." },
@@ -45,49 +39,8 @@ const systemd = section(
       description: "Host to install the node on.",
       apply: "migrate",
     }),
-    sshPort: option(port().default(22), { description: "SSH port of the host.", apply: "hot" }),
-    sshUser: option(z.string().min(1).default("root"), {
-      description: "SSH user. It must be root or have passwordless sudo.",
-      apply: "hot",
-    }),
-    identityFile: option(absolutePath().optional(), {
-      description: "Path of the SSH private key. If unset, ssh uses its agent and ~/.ssh/config.",
-      apply: "hot",
-      example: "/home/ada/.ssh/id_ed25519",
-    }),
-    knownHostsFile: option(absolutePath().optional(), {
-      description: "Path of the SSH known_hosts file. Unknown host keys are always rejected.",
-      apply: "hot",
-      example: "/etc/ssh/ssh_known_hosts",
-    }),
-    serviceUser: option(account().default("quorumkit"), {
-      description: "User account that runs the node. It is created as a system user if it does not exist.",
-      apply: "rolling",
-    }),
-    installDirectory: option(absolutePath().default("/opt/quorumkit"), {
-      description: "Directory on the host in which the node runtime is installed.",
-      apply: "rolling",
-    }),
-    nodeBinary: option(absolutePath().optional(), {
-      description:
-        "Path of Node.js 24 on the host. If unset, the Node.js binary that runs Pulumi is copied there, which requires the same operating system and CPU architecture.",
-      apply: "rolling",
-      example: "/usr/bin/node",
-    }),
-    restartDelay: option(duration({ min: "1s", max: "10m" }).default("5s"), {
-      description: "Delay before systemd restarts a failed node (RestartSec).",
-      apply: "rolling",
-    }),
-    memoryMax: option(
-      matching(
-        /^(?:\d+(?:\.\d+)?[KMGT]?|(?:[1-9]\d?|100)%|infinity)$/,
-        "a size in systemd's format, for example 512M, 1.5G, 80% or infinity",
-      ).default("infinity"),
-      {
-        description: "Memory limit of the unit (MemoryMax).",
-        apply: "rolling",
-      },
-    ),
+    ...sshOptions(),
+    ...unitOptions(),
   },
 );
 
@@ -174,7 +127,7 @@ export const target = section(
   {
     kind: option(z.enum(targetKinds).default("single-node"), {
       description:
-        "Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, or a cluster on Kubernetes.",
+        "Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, a cluster on Kubernetes, or a cluster on Linux hosts with systemd.",
       apply: "migrate",
       decides: targetKinds,
     }),
@@ -182,5 +135,6 @@ export const target = section(
     localCluster: localCluster.prefault({}),
     compose: compose.prefault({}),
     kubernetes: kubernetes.prefault({}),
+    hosts: hosts.prefault({}),
   },
 );

@@ -18,11 +18,11 @@ export type Apply = "hot" | "rolling" | "restart" | "migrate";
 export const applyOrder: readonly Apply[] = ["hot", "rolling", "restart", "migrate"];
 
 /** The values of `target.kind`. */
-export const targetKinds = ["single-node", "local-cluster", "compose", "kubernetes"] as const;
+export const targetKinds = ["single-node", "local-cluster", "compose", "kubernetes", "hosts"] as const;
 export type TargetKind = (typeof targetKinds)[number];
 
 /** The targets that create supporting services. */
-export const serviceTargets = ["compose", "kubernetes"] as const;
+export const serviceTargets = ["compose", "kubernetes", "hosts"] as const;
 
 /** Metadata shared by options and sections. */
 interface Details extends Restrictions {

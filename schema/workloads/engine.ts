@@ -1,5 +1,6 @@
 /** Types for declaring a workload's volumes and its engine: a third-party server that runs as a sidecar of each member. */
 import type { ClusterSpec } from "../cluster-spec.ts";
+import { serviceTargets } from "../kit/option.ts";
 import { type Problem, show } from "../kit/problems.ts";
 import type { NodeConfig } from "../node-config.ts";
 import type { SharedConfig } from "../sections.ts";
@@ -30,7 +31,7 @@ export interface EngineSettings {
  * `keep` of a volume, must declare `decides: ["compose"]`, because it determines which resources exist.
  */
 export interface EngineDeployment {
-  /** `beside`: the target deploys it. `external`: it does not. `auto`: it does on Compose and Kubernetes. */
+  /** `beside`: the target deploys it. `external`: it does not. `auto`: it does on hosts, Compose and Kubernetes. */
   placement: "auto" | "beside" | "external";
   image: string;
   requests: { cpu: string; memory: string };
@@ -153,7 +154,7 @@ export function isDeployed<Spec extends { target: { kind: string } }>(
   spec: Spec,
 ): boolean {
   const { placement } = deployment(spec);
-  return placement === "auto" ? ["compose", "kubernetes"].includes(spec.target.kind) : placement === "beside";
+  return placement === "auto" ? serviceTargets.some((kind) => kind === spec.target.kind) : placement === "beside";
 }
 
 export function engineUrl(port: number, host = "127.0.0.1"): string {

@@ -15,7 +15,8 @@ const gpus = section(
   { title: "GPUs", description: "GPU allocation of each model server." },
   {
     count: option(z.int().min(0).max(64).default(0), {
-      description: "Number of GPUs for each model server. With 0, models run on the CPU.",
+      description:
+        "Number of GPUs for each model server. With 0, models run on the CPU. On the target hosts, any other number gives it all GPUs of its host.",
       unit: "GPUs",
       apply: "rolling",
     }),
@@ -99,7 +100,7 @@ export const modelServers = section(
   {
     placement: option(z.enum(["auto", "beside", "external"]).default("auto"), {
       description:
-        "Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on Compose and Kubernetes, and `external` on other targets.",
+        "Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on hosts, Compose and Kubernetes, and `external` on other targets.",
       apply: "migrate",
       decides: ["compose"],
     }),

@@ -149,6 +149,9 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
         compose: "they are not published, and only the containers of this stack's network can reach them",
         "local-cluster":
           "the traffic stays on loopback, but the password-protected gRPC and replication ports listen on all addresses",
+        hosts: target.hosts.firewall.enabled
+          ? "the hosts' nftables rules admit only this cluster's hosts and target.hosts.firewall.allow"
+          : "a firewall must close them to everyone else, for example with target.hosts.firewall.enabled",
         "single-node": "a firewall must close them to everyone else",
       }[target.kind];
       return violationIf(system === "grape" && enabled && members > 1 && consensus.mode === "managed", {
