@@ -27,12 +27,18 @@ import { clusterPlacement } from "./process/cluster-placement.ts";
 import { nodeProcess } from "./process/handler.ts";
 import { clusterCertificates } from "./security/cluster-certificates.ts";
 import { randomToken } from "./security/random-token.ts";
+import { balancerTrust } from "./unit/balancer-trust.ts";
 import { nodeUnit } from "./unit/handler.ts";
+import { readHostFacts } from "./unit/host-facts.ts";
+import { hostPreflight } from "./unit/preflight.ts";
+import type { ListedHosts } from "./unit/remote-unit.ts";
+import { serviceUnit } from "./unit/service-handler.ts";
 
 /** How long to wait for members to be ready before others are stopped. */
 const readyTimeoutMs = 10_000;
 
 const gates: RolloutGates = new Map();
+const listedHosts: ListedHosts = new Map();
 
 const loadImageTools = async () => (await import("./images/toolchain.ts")).imageTools;
 
@@ -41,7 +47,10 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:host:NodeProcess", nodeProcess()],
   ["quorumkit:host:NodeConfigFile", createNodeConfigFileHandler(engine)],
   ["quorumkit:host:NodeReady", withRolloutGate(nodeReady, gates)],
-  ["quorumkit:host:NodeUnit", nodeUnit()],
+  ["quorumkit:host:NodeUnit", nodeUnit(listedHosts)],
+  ["quorumkit:host:ServiceUnit", serviceUnit(listedHosts)],
+  ["quorumkit:host:HostPreflight", hostPreflight(listedHosts, readHostFacts)],
+  ["quorumkit:host:BalancerTrust", balancerTrust],
   ["quorumkit:docker:DockerHost", dockerHost(engine, process.env)],
   ["quorumkit:docker:ServiceFiles", serviceFiles(reloader)],
   ["quorumkit:docker:ServiceReady", serviceReady(containers)],

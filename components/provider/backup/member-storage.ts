@@ -9,7 +9,7 @@ import { connectKubernetes } from "../kubernetes/connection.ts";
 import { withForwards } from "../kubernetes/members.ts";
 import { corePath } from "../kubernetes/objects.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
-import { fetchRemoteReadiness } from "../unit/remote-node.ts";
+import { fetchRemoteReadiness } from "../unit/remote-http.ts";
 import { runRemoteOrThrow } from "../unit/ssh.ts";
 
 export type MemberStorage = z.output<typeof memberStorageSchema>;
@@ -22,13 +22,23 @@ export interface MembersState {
 }
 
 /** Files in the data directory of a member that has started (see node-runtime/backup/restore). */
-const stateFiles = ["store/store.sqlite", "formation.json", "member.json"];
+export const stateFiles = ["store/store.sqlite", "formation.json", "member.json"];
 /** Left by a member that stopped without any data (node-runtime/backup/restore/empty-store.ts). */
 const emptyMarker = "empty.json";
 const probeTimeoutMs = 2_000;
 
 /** @throws Error if the host, Docker or Kubernetes cannot be queried */
 export async function inspectMembers(storage: MemberStorage, signal: AbortSignal): Promise<MembersState> {
+  const { hosts, directories, addresses } = storage;
+  if (hosts !== undefined) {
+    const inspect = (ssh: (typeof hosts)[number], index: number) =>
+      inspectMembers(
+        { ssh, directories: directories.slice(index, index + 1), addresses: addresses.slice(index, index + 1) },
+        signal,
+      );
+    const states = await Promise.all(hosts.map(inspect));
+    return { hasData: states.some((state) => state.hasData), reasons: states.flatMap(({ reasons }) => reasons) };
+  }
   if (!(await hasData(storage, signal))) return { hasData: false, reasons: [] };
   const responses = await probeReadiness(storage, signal);
   return {
@@ -68,7 +78,8 @@ async function probeReadiness(
 ): Promise<(ReadyResponse | undefined)[]> {
   const probeAll = (urls: readonly string[]) =>
     Promise.all(urls.map((url) => fetchReadiness(url, probeTimeoutMs, signal)));
-  if (ssh !== undefined) return Promise.all(addresses.map((url) => fetchRemoteReadiness(ssh, ssh.node, url)));
+  if (ssh !== undefined)
+    return Promise.all(addresses.map((url) => fetchRemoteReadiness(ssh, url, probeTimeoutMs, { signal })));
   if (kubernetes === undefined) return probeAll(addresses);
   const { connection, namespace } = kubernetes;
   const members = kubernetes.members.map((member) => ({ ...member, checksum: "" }));

@@ -240,3 +240,40 @@ test("parses a member list and rejects other responses", () => {
 test("an update fails if the recorded members are unreadable, because it could not remove any", async () => {
   await assert.rejects(handler.update(context, "orders", { nodes: [{ id: "n5" }] }, inputsFor(3)), /nodes\.0\.address/);
 });
+
+describe("on hosts", () => {
+  const ssh = { host: "10.0.0.1", sshPort: 22, sshUser: "root", node: "/bin/node" };
+  const onHosts = (names: string) => {
+    const nodes = names.split(" ").map((id) => ({ id, address: `https://${id}`, checksum: "a", ssh }));
+    return inputsFor(0, { nodes });
+  };
+
+  test("removes a dead member at once, but a healthy one only after the new members have joined", async () => {
+    model = { ...model, up: new Set(["b", "c", "d", "e"]), voters: ["a", "b", "c"], leader: "c" };
+    const update = () => handler.update(context, "orders", onHosts("a b c"), onHosts("c d e"));
+    await assert.rejects(update(), /d is not ready/);
+    assert.deepEqual(model.voters, ["b", "c"]);
+    model.voters.push("d", "e");
+    await update();
+    assert.deepEqual(model.voters, ["c", "d", "e"]);
+  });
+
+  test("removes a member that joined in an update that was then reverted", async () => {
+    model = { ...model, up: new Set(["a", "b", "c", "d"]), voters: ["a", "b", "c", "d"], leader: "a" };
+    const [old, inputs] = [{ ...onHosts("a b c"), clusterId: "c1" }, onHosts("a b c")];
+    assert.deepEqual(
+      (await handler.diff(context, "orders", old, inputs)).notes.at(-1),
+      "removes member d, which is not listed",
+    );
+    await handler.update(context, "orders", old, inputs);
+    assert.deepEqual(model.voters, ["a", "b", "c"]);
+  });
+
+  test("does not give up the members of a different cluster", async () => {
+    model = { ...model, up: new Set(["a", "b"]), voters: ["a", "b"], leader: "b" };
+    const view: NodeApi["view"] = ({ id }) =>
+      Promise.resolve({ clusterId: id, leader: id, members: [{ id, voter: true }] });
+    const update = clusterMembers(() => ({ ...api, view }), 0).update(context, "orders", onHosts("a"), onHosts("b"));
+    await assert.rejects(update, /a is in a different cluster than b/);
+  });
+});

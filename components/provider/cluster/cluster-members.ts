@@ -8,7 +8,15 @@ import { clusterMembersInputs } from "../../resources/host/inputs/cluster.ts";
 import type { Handler, Properties } from "../core/handler.ts";
 import { readInputs } from "../core/inputs.ts";
 import { createHandler } from "../core/create-handler.ts";
-import { listBacklogs, listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
+import {
+  listBacklogs,
+  listPendingRotations,
+  isReady,
+  isView,
+  type MemberStatus,
+  probeMembers,
+  waitForCluster,
+} from "./formation.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
 
@@ -33,6 +41,7 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
       const down = statuses.filter(({ response }) => response?.ready !== true).map(({ node }) => node.id);
       const notes = [
         ...down.map((id) => `waits for ${id}, which is not ready`),
+        ...listUnknownMembers(statuses).map(({ id }) => `removes member ${id}, which is not listed`),
         ...listBacklogs(statuses),
         ...listPendingRotations(statuses),
       ];
@@ -46,23 +55,50 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
     predictOutputs: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
 
     async update({ signal, log }, inputs, old) {
-      const dropped = getRecordedNodes(old).filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
-      if (dropped.length > 0) {
-        const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
-        const probe = () => probeMembers(api, [...inputs.nodes, ...dropped], signal);
-        const { removals } = await prepareRemovals(probe, dropped, { timeoutMs, signal });
+      const before = getRecordedNodes(old);
+      const dropped = before.filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
+      const waitForMembers = () =>
+        waitForCluster(
+          connect(inputs.cluster, inputs.joinToken),
+          inputs.nodes,
+          parseDuration(inputs.readyTimeout),
+          signal,
+          (line) => void log("info", line),
+        );
+      const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
+      const probe = () => probeMembers(api, [...inputs.nodes, ...dropped], signal);
+      const remove = async (nodes: readonly ClusterNode[]): Promise<void> => {
+        if (nodes.length === 0) return;
+        const { removals } = await prepareRemovals(probe, nodes, { timeoutMs, signal });
         await removeMembers(api, removals, { log, signal });
+      };
+      const statuses = ownsMembership(inputs.nodes) ? await probe() : [];
+      const leaving = [...dropped, ...listUnknownMembers(statuses)];
+      if (leaving.length > 0 && inputs.nodes.some(({ id }) => !before.some((node) => node.id === id))) {
+        // New members join before the old ones leave. But etcd adds no member while another is down.
+        const ready = statuses.filter(isReady).map(({ node }) => node);
+        await remove(leaving.filter((node) => !ready.includes(node)));
+        await waitForMembers();
       }
-      const clusterId = await waitForCluster(
-        connect(inputs.cluster, inputs.joinToken),
-        inputs.nodes,
-        parseDuration(inputs.readyTimeout),
-        signal,
-        (line) => void log("info", line),
-      );
-      return { ...inputs, clusterId };
+      await remove(leaving);
+      return { ...inputs, clusterId: await waitForMembers() };
     },
   });
+}
+
+/** On other targets, members may have been added by hand. */
+function ownsMembership(nodes: readonly ClusterNode[]): boolean {
+  return nodes.some(({ ssh }) => ssh !== undefined);
+}
+
+/** Returns the members that joined in an update that failed and was then reverted. The state does not have them. */
+function listUnknownMembers(statuses: readonly MemberStatus[]): ClusterNode[] {
+  const known = statuses.map(({ node }) => node);
+  if (!ownsMembership(known)) return [];
+  const ids = new Set(statuses.flatMap(({ view }) => (isView(view) ? view.members.map(({ id }) => id) : [])));
+  return [...ids]
+    .filter((id) => !known.some((node) => node.id === id))
+    .map((id) => ({ id, address: "", checksum: "" }));
 }
 
 function getRecordedNodes(old: Properties): ClusterNode[] {

@@ -5,12 +5,16 @@
 import { restartChecksum } from "@quorumkit/schema";
 import * as z from "zod";
 import { apiAddress } from "../../plan/endpoints.ts";
+import { revisionSetting } from "../../plan/systemd-unit.ts";
 import { leaderLastInputs } from "../../resources/host/inputs/cluster.ts";
 import { inspectContainer } from "../docker/docker-cli.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
 import { parseConfig } from "../node/config-file.ts";
 import { findNodes } from "../process/process-table.ts";
+import { configFileName } from "../unit/inputs.ts";
+import { inspectUnit } from "../unit/remote-unit.ts";
+import type { SshTarget } from "../unit/ssh.ts";
 import { createHandler } from "../core/create-handler.ts";
 import {
   type ClusterNode,
@@ -76,7 +80,7 @@ export interface LeaderLastDeps {
   gates?: RolloutGates;
   connect: ConnectNodes<LeaderApi>;
   /** Returns undefined if the node does not exist. */
-  inspect: (dockerHost: string | undefined, container: string) => Promise<RunningNode | undefined>;
+  inspect: typeof inspectNode;
   /** How long to wait for members to be ready and for a new leader, in milliseconds. */
   timeoutMs: number;
 }
@@ -84,8 +88,18 @@ export interface LeaderLastDeps {
 /** The container label that stores the restart checksum. */
 const checksumLabel = "quorumkit.checksum";
 
-/** Reads the container's label, or the config of a local process. */
-export async function inspectNode(dockerHost: string | undefined, container: string): Promise<RunningNode | undefined> {
+/** Reads the container's label, or the config of a local process or of a unit. */
+export async function inspectNode(
+  dockerHost: string | undefined,
+  container: string,
+  ssh?: SshTarget,
+): Promise<RunningNode | undefined> {
+  if (ssh !== undefined) {
+    const { active, files, unitText = "" } = await inspectUnit(ssh, container, [configFileName]);
+    const config = active ? parseConfig(files[configFileName]) : undefined;
+    const revision = new RegExp(`^${revisionSetting}=(.*)$`, "m").exec(unitText)?.[1] ?? "";
+    return config && { rolls: `${restartChecksum(config)}:${revision}`, address: apiAddress(config, ssh.host) };
+  }
   if (dockerHost === undefined) {
     const config = (await findNodes(container)).length === 0 ? undefined : parseConfig(await readIfExists(container));
     return config === undefined ? undefined : { rolls: restartChecksum(config), address: apiAddress(config) };
@@ -98,7 +112,7 @@ export async function inspectNode(dockerHost: string | undefined, container: str
 export function leaderLast({ connect, inspect, timeoutMs, gates }: LeaderLastDeps): Handler {
   /** Uses the live state, not the recorded state: an update may have been interrupted. */
   const findPendingRestarts = async ({ dockerHost, nodes }: Inputs): Promise<PendingRestarts> => {
-    const running = await Promise.all(nodes.map(({ container }) => inspect(dockerHost, container)));
+    const running = await Promise.all(nodes.map(({ container, ssh }) => inspect(dockerHost, container, ssh)));
     return new Map(
       nodes.flatMap(({ id, rolls }, index) => {
         const now = running[index];
@@ -175,8 +189,9 @@ function createRolloutRequest({ nodes }: Inputs, old: Properties, rolling: Pendi
   const getCurrentAddress = (wanted: string) =>
     rolling.has(wanted) ? (rolling.get(wanted) ?? before.find(({ id }) => id === wanted)?.address) : undefined;
   return {
-    nodes: [...nodes, ...leaving].map(({ id, address }) => ({
+    nodes: [...nodes, ...leaving].map(({ id, address, ssh }) => ({
       id,
+      ...(ssh && { ssh }),
       address: getCurrentAddress(id) ?? address,
       checksum: "",
     })),

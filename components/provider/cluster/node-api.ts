@@ -7,6 +7,7 @@ import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
 import type { Properties } from "../core/handler.ts";
 import { nodeRequestOptions } from "../core/requests.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
+import { fetchRemoteReadiness, requestOverSsh, type SshAccess } from "../unit/remote-http.ts";
 
 interface NodeRequest {
   method: "GET" | "POST";
@@ -16,9 +17,7 @@ interface NodeRequest {
 }
 
 /** The target node, which is also the request's issuer, and the timeout in milliseconds. */
-interface RequestTarget {
-  id: string;
-  address: string;
+interface RequestTarget extends Omit<ClusterNode, "checksum"> {
   limit: number;
 }
 
@@ -30,12 +29,13 @@ type SendRequest = (target: RequestTarget, request: NodeRequest, signal: AbortSi
  * @param previousToken the previous join token, for nodes that do not have the new one yet
  */
 export function createSignedSender(cluster: string, joinToken: string, previousToken = joinToken): SendRequest {
-  return async ({ id, address, limit }, request, signal) => {
+  return async ({ id, address, ssh, limit }, request, signal) => {
     const { method, path, body = "" } = request;
     const sendWith = async (secret: string): Promise<JsonResponse> => {
       const signer = { nodeId: id, cluster, key: createSecretKey(secret, "utf8"), now: Date.now };
       const token = await signMessage(signer, randomUUID(), { method, path, body: computeDigest(body) });
-      return requestJson(address, { ...nodeRequestOptions, ...request, token, timeoutMilliseconds: limit, signal });
+      const options = { ...nodeRequestOptions, ...request, token, timeoutMilliseconds: limit, signal };
+      return ssh === undefined ? requestJson(address, options) : requestOverSsh(ssh, address, options);
     };
     const response = await sendWith(joinToken);
     const isWrongToken = parseProblem(response.body).code === "join-token-wrong";
@@ -52,6 +52,8 @@ export interface ClusterNode {
   address: string;
   /** Checksum of the config that the node must run. */
   checksum: string;
+  /** Set if requests are sent from the node's host. */
+  ssh?: SshAccess | undefined;
 }
 
 export interface ClusterView {
@@ -86,7 +88,10 @@ export type ConnectNodes<Api> = (cluster: string, joinToken: string, previousTok
 export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken) => {
   const sendSigned = createSignedSender(cluster, joinToken, previousToken);
   return {
-    ready: (node, signal) => fetchReadiness(node.address, timeoutsMs.question, signal),
+    ready: ({ address, ssh }, signal) =>
+      ssh === undefined
+        ? fetchReadiness(address, timeoutsMs.question, signal)
+        : fetchRemoteReadiness(ssh, address, timeoutsMs.question, { signal }),
     view: async (node, signal) => {
       try {
         const request = { method: "GET", path: "/api/v1/cluster/members" } as const;

@@ -86,7 +86,10 @@ export function planMemberRemovals(
   const staying = statuses.filter(({ node }) => !leaves(node.id));
   const via = staying.find((status) => isReady(status) && isView(status.view));
   if (via === undefined || !isView(via.view)) return { refusal: explainNoUsableMember(staying) };
-  const { members } = via.view;
+  const { members, clusterId } = via.view;
+  const foreign = statuses.find(({ node, view }) => leaves(node.id) && isView(view) && view.clusterId !== clusterId);
+  if (foreign !== undefined)
+    return { refusal: `${foreign.node.id} is in a different cluster than ${via.node.id}, which may lack its data` };
   const ready = (id: string) => statuses.some((status) => status.node.id === id && isReady(status));
   const voters = members.filter(({ voter }) => voter).map(({ id }) => ({ id, ready: ready(id) }));
   // Newest first: the older members have a longer track record.

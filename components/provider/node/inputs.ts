@@ -64,6 +64,9 @@ export function checkNode(
   const recorded = getRecordedConfig(olds);
   if (failures.length > 0 || recorded === undefined || !hasConfig(news)) return failures;
   const desired = getNodeConfig(news);
+  // A node of a cluster whose host is replaced starts empty, and gets its data from the other members.
+  if (olds?.[identity] !== news[identity] && recorded.node.address !== desired.node.address && identity === "host")
+    return [];
   if (olds?.[identity] !== news[identity] && olds?.["keepData"] === false) {
     if (recorded.storage.dataDir !== desired.storage.dataDir) return [];
     const reason =

@@ -16,17 +16,16 @@ import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 export async function requireQuorumWithout(
   config: NodeConfig,
   wanted: NodeConfig,
-  options: WaitOptions,
+  options: WaitOptions & { probe?: (address: string) => Promise<ReadyResponse | undefined> },
   responds = true,
 ): Promise<void> {
   const others = config.cluster.peers.filter(({ role }) => role === "member");
   if (config.node.role !== "member" || others.length === 0) return;
+  const { probe: probeAddress = (address: string) => fetchReadiness(address, 2_000, options.signal) } = options;
   const probe = async (peer: (typeof others)[number]): Promise<MemberView> => {
     const later = wanted.cluster.peers.find(({ id }) => id === peer.id);
     const addresses = [peerApiAddress(config, peer), ...(later === undefined ? [] : [peerApiAddress(wanted, later)])];
-    const responses = await Promise.all(
-      [...new Set(addresses)].map((address) => fetchReadiness(address, 2_000, options.signal)),
-    );
+    const responses = await Promise.all([...new Set(addresses)].map((address) => probeAddress(address)));
     const response = responses.find((each) => each?.nodeId === peer.id);
     return response?.ready === true
       ? { id: peer.id, voter: true, state: "ready", redundancy: response.redundancy }

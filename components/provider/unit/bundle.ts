@@ -1,14 +1,14 @@
 /** Bundles the node program with all its dependencies, so that a host needs neither npm nor a registry. */
 import { createHash } from "node:crypto";
-import { cp, mkdir, mkdtemp, readFile, readdir, rm, symlink } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, readdir, symlink } from "node:fs/promises";
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { basename, dirname, join, relative, sep } from "node:path";
 import type { Runtime } from "../process/programs.ts";
+import { getScratchDirectory } from "./scratch.ts";
 
-/** A directory that is ready to be copied to a host. Disposing of it removes the directory. */
-export interface Bundle extends AsyncDisposable {
+/** A directory that is ready to be copied to a host. */
+export interface Bundle {
   directory: string;
   /** Entry file, relative to the directory. */
   entry: string;
@@ -25,24 +25,27 @@ interface PackageManifest {
 const excludedPaths =
   /(?:^|\/)(?:node_modules|test|tests|docs|examples|benchmarks?|\.github)(?:\/|$)|\.test\.[cm]?[jt]s$|\.d\.[cm]?ts$|\.map$|\.md$/;
 
+const bundles = new Map<string, Promise<Bundle>>();
+
+/** Every unit compares its runtime with the bundle, so a run creates it only once. */
+export function getBundle(runtime: Runtime): Promise<Bundle> {
+  const bundle = bundles.get(runtime.directory) ?? createBundle(runtime);
+  bundles.set(runtime.directory, bundle);
+  return bundle;
+}
+
 /**
  * Copies the runtime and its production dependencies. The kit's packages go to `packages/` and are linked from
  * `node_modules/`, because in a checkout they are TypeScript, which Node.js does not run under `node_modules/`.
  */
-export async function createBundle(runtime: Runtime): Promise<Bundle> {
-  const directory = await mkdtemp(join(tmpdir(), "quorumkit-bundle-"));
-  const remove = () => rm(directory, { recursive: true, force: true });
-  try {
-    const root = realpathSync(runtime.directory);
-    await mkdir(join(directory, "node_modules", "@quorumkit"), { recursive: true });
-    await mkdir(join(directory, "packages"));
-    await copyTree(root, directory, new Map());
-    const entry = join("packages", "node-runtime", relative(root, realpathSync(runtime.entry)));
-    return { directory, entry, checksum: await checksumTree(directory), [Symbol.asyncDispose]: remove };
-  } catch (error) {
-    await remove();
-    throw error;
-  }
+async function createBundle(runtime: Runtime): Promise<Bundle> {
+  const directory = await mkdtemp(join(getScratchDirectory(), "bundle-"));
+  const root = realpathSync(runtime.directory);
+  await mkdir(join(directory, "node_modules", "@quorumkit"), { recursive: true });
+  await mkdir(join(directory, "packages"));
+  await copyTree(root, directory, new Map());
+  const entry = join("packages", "node-runtime", relative(root, realpathSync(runtime.entry)));
+  return { directory, entry, checksum: await checksumTree(directory) };
 }
 
 /**

@@ -12,7 +12,9 @@ const handler = nodeUnit();
 
 const commands = {
   ssh: `for command; do :; done
-exec sh -c "$(printf %s "$command" | sed "s|/etc/|$HOST_ROOT/etc/|g; s|/opt/|$HOST_ROOT/opt/|g; s|/var/lib/|$HOST_ROOT/var/lib/|g")"`,
+relocate() { sed "s|/etc/|$HOST_ROOT/etc/|g; s|/opt/|$HOST_ROOT/opt/|g; s|/var/lib/|$HOST_ROOT/var/lib/|g"; }
+case "$command" in *"sh -eus"*) relocate | sh -eus; exit ;; esac
+exec sh -c "$(printf %s "$command" | relocate)"`,
   systemctl: `case "$*" in
   is-active*) [ -f "$HOST_ROOT/active" ] && echo active ;;
   *restart*) touch "$HOST_ROOT/active" ;;
@@ -120,7 +122,7 @@ test("reports a Node.js binary that does not run on the host, and the option tha
   process.execPath = join(root, "foreign");
   await writeFile(process.execPath, "of another machine");
   const created = handler.create(context(), inputs({ nodeBinary: undefined }));
-  await assert.rejects(created, /uploading Node\.js [^]*target\.single_node\.systemd\.node_binary/);
+  await assert.rejects(created, /uploading Node\.js [^]*node_binary/);
   assert.deepEqual(await readdir(join(root, "opt/quorumkit/bin")), []);
 });
 

@@ -1,10 +1,11 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
-import { basename } from "node:path";
+import { join } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
-import { nodeUnitInputs, nodeUnitOutputs } from "../../resources/host/inputs/nodes.ts";
-import { unitName } from "../../plan/systemd-unit.ts";
+import { admissionFile, nodeUnitInputs, nodeUnitOutputs } from "../../resources/host/inputs/nodes.ts";
+import { apiAddress } from "../../plan/endpoints.ts";
+import { commandFile, getNodeBinary, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
-import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
+import { Claims, isOwnedBy, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
 import { readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
@@ -18,27 +19,41 @@ import {
 } from "../node/inputs.ts";
 import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
 import { completeNodeInputs, diffWithRuntime, listChangesWithEffects } from "../node/on-change.ts";
-import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/reconcile-plan.ts";
+import {
+  growsIntoCluster,
+  planReconcile,
+  describeReconcilePlan,
+  type ObservedNode,
+  getOutdatedOutput,
+} from "../node/reconcile-plan.ts";
 import { followStartup, type ReadyResponse, reloadAndWait, runsConfig } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
+import { requireQuorumWithout } from "../process/quorum.ts";
 import { createHandler } from "../core/create-handler.ts";
-import { createBundle, type Bundle } from "./bundle.ts";
-import { getUnitPaths, renderUnitFile, type NodeUnitInputs, type UnitPaths } from "./inputs.ts";
+import { getBundle, type Bundle } from "./bundle.ts";
+import { configFileName, createDirectoriesScript, type NodeUnitInputs, renderNodeUnit } from "./inputs.ts";
+import { install } from "./install.ts";
+import { fetchRemoteReadiness } from "./remote-http.ts";
 import {
-  fetchUnitReadiness,
-  listSiblingFilePaths,
+  claimUnit,
+  deleteUnit,
+  getOwnerUrn,
   hasFailed,
-  installNode,
-  readJournal,
   inspectUnit,
+  type ListedHosts,
+  readJournal,
+  reloadUnit,
   removeUnit,
-  writeRemoteFile,
-  type RemoteState,
-} from "./remote-node.ts";
+  restartUnit,
+  writeUnitFiles,
+} from "./remote-unit.ts";
 import { runRemoteOrThrow } from "./ssh.ts";
 
+/** How long to wait for a node's response, and for the other members to be ready. In milliseconds. */
+const probeTimeout = 10_000;
+
 /** Creates the handler for one provider run. */
-export function nodeUnit(): Handler {
+export function nodeUnit(listed: ListedHosts = new Map()): Handler {
   const claims = new Claims();
   return createHandler(nodeUnitInputs, {
     replacing: ["host"],
@@ -55,7 +70,7 @@ export function nodeUnit(): Handler {
     completeInputs: completeNodeInputs,
 
     async diff(_context, request) {
-      await using bundle = await createBundle(locateRuntime(request.inputs.runtime));
+      const bundle = await getBundle(locateRuntime(request.inputs.runtime));
       return diffWithRuntime(request, { runtimeChecksum: bundle.checksum });
     },
 
@@ -63,7 +78,7 @@ export function nodeUnit(): Handler {
       const { inputs, old } = request;
       if (request.changes.some(({ kind }) => kind === "replace")) return {};
       const changes = listChangesWithEffects(request);
-      await using bundle = await createBundle(locateRuntime(inputs.runtime));
+      const bundle = await getBundle(locateRuntime(inputs.runtime));
       const { decision, observed, remote } = await observeAndPlan(inputs, old, bundle);
       const notes = describeReconcilePlan(decision, observed);
       if (!isOwnedBy(remote.ownerText, old["owner"])) {
@@ -87,12 +102,11 @@ export function nodeUnit(): Handler {
       if (nodeId === undefined)
         throw new Error(`the import ID must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
       const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { ...old, host });
-      const paths = getUnitPaths(base, nodeId, toText(old["runtimeChecksum"]));
-      const remote = await inspectUnit(base, paths);
-      const config = parseConfig(remote.configText) ?? recorded;
+      const remote = await inspectUnit(base, nodeId, [configFileName]);
+      const config = parseConfig(remote.files[configFileName]) ?? recorded;
       if (remote.unitText === undefined || config === undefined) return undefined;
       const inputs = readInputs(nodeUnitInputs, { ...base, ...toConfigParts(config) });
-      const state = toState(inputs, config, paths, toText(old["runtimeChecksum"]), remote.unitText);
+      const state = toState(inputs, config, toText(old["runtimeChecksum"]), remote.unitText);
       // An import shares the unit with its current owner, as the import of a process does.
       const owner = recorded === undefined ? parseOwner(remote.ownerText)?.token : old["owner"];
       return { inputs, state: { ...state, owner, status: remote.active ? "running" : "stopped" } };
@@ -100,29 +114,27 @@ export function nodeUnit(): Handler {
 
     async update(context, inputs, old) {
       const state = await reconcileUnit(context, inputs, old);
-      const config = getNodeConfig(inputs);
-      const paths = getUnitPaths(inputs, config.node.id, toText(state["runtimeChecksum"]));
-      const probe = () => fetchUnitReadiness(inputs, paths, config);
+      const probe = () => fetchReadiness(inputs, apiAddress(getNodeConfig(inputs)));
       await waitForOwnRotations(context, probe, inputs.startTimeout);
       return state;
     },
 
-    async delete({ log }, _id, old) {
+    delete(context, _id, old) {
       const inputs = readInputs(nodeUnitInputs, old);
-      const config = getComparableConfig(inputs);
-      const paths = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
-      const remote = await inspectUnit(inputs, paths);
-      if (!isOwnedBy(remote.ownerText, old["owner"])) {
-        await log("info", `the node was not stopped: it now belongs to ${getOwnerUrn(remote)}`);
-        return;
-      }
-      await removeUnit(inputs, paths, inputs.keepData ? undefined : config.storage.dataDir);
+      const { node, cluster, storage } = getComparableConfig(inputs);
+      const remove = () => removeNode(inputs, node.id, inputs.keepData ? undefined : storage.dataDir);
+      return deleteUnit(inputs, node.id, { cluster: cluster.name, listed, token: old["owner"], remove }, context);
     },
   });
 }
 
-function getOwnerUrn({ ownerText }: RemoteState): string {
-  return parseOwner(ownerText)?.urn ?? "another resource";
+function removeNode(inputs: NodeUnitInputs, id: string, data?: string): Promise<void> {
+  return removeUnit(inputs, id, [configFileName, commandFile, admissionFile, ...Object.keys(inputs.files ?? {})], data);
+}
+
+/** Queries a node from the unit's host. */
+function fetchReadiness(inputs: NodeUnitInputs, address: string, strict = false): Promise<ReadyResponse | undefined> {
+  return fetchRemoteReadiness({ ...inputs, node: getNodeBinary(inputs) }, address, probeTimeout, { strict });
 }
 
 /** Rejects a node that another component of the program has claimed. */
@@ -133,12 +145,12 @@ function rejectDuplicateNode(claims: Claims, urn: string, news: Properties): Che
   return reason === undefined ? [] : [{ property: "host", reason }];
 }
 
-/** On a different host the node would start empty. */
+/** On a different host the node would start empty. The preflight of a cluster decides whether its nodes may do that. */
 function rejectHostChange(urn: string, olds: Properties | undefined, news: Properties): CheckFailure[] {
   const [before, after] = [olds?.["host"], news["host"]];
   const recorded = getRecordedConfig(olds);
   if (typeof before !== "string" || typeof after !== "string" || recorded === undefined) return [];
-  if (before === after || olds?.["keepData"] === false) return [];
+  if (before === after || olds?.["keepData"] === false || recorded.node.address !== undefined) return [];
   const { dataDir } = recorded.storage;
   const reason =
     `host cannot change from ${before} to ${after} in place: the data of ${recorded.node.id} is in ${dataDir} on ${before}. ` +
@@ -147,145 +159,127 @@ function rejectHostChange(urn: string, olds: Properties | undefined, news: Prope
   return [{ property: "host", reason }];
 }
 
-async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: Bundle) {
+async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: Bundle, strict = false) {
   const wanted = getNodeConfig(inputs);
-  const paths = getUnitPaths(inputs, wanted.node.id, bundle.checksum);
-  const remote = await inspectUnit(inputs, paths);
-  const wantedUnit = renderUnitFile(inputs, wanted, paths, bundle.entry);
+  const remote = await inspectUnit(inputs, wanted.node.id, [configFileName, ...Object.keys(inputs.files ?? {})]);
+  const rendered = await renderNodeUnit(inputs, wanted, bundle);
   const recorded = getRecordedConfig(old);
-  const configOnDisk = parseConfig(remote.configText);
+  const configOnDisk = parseConfig(remote.files[configFileName]);
   const running = recorded ?? configOnDisk;
-  const response =
-    remote.active && running !== undefined ? await fetchUnitReadiness(inputs, paths, running) : undefined;
+  // An interrupted update may have restarted the node at its new address.
+  const addresses = new Set([running, configOnDisk].flatMap((config) => (config ? [apiAddress(config)] : [])));
+  let response: ReadyResponse | undefined;
+  if (remote.active) for (const address of addresses) response ??= await fetchReadiness(inputs, address, strict);
   const observed: ObservedNode = {
     process: remote.active ? "running" : "gone",
     configOnDisk,
     response: response?.nodeId === wanted.node.id ? response : undefined,
     // The unit names the runtime by its checksum, so a different unit file means a different runtime or different limits.
-    runtime: remote.unitText === wantedUnit ? "current" : "outdated",
+    runtime: remote.unitText === rendered.unit ? "current" : "outdated",
     // The files on the host prove nothing: an interrupted update may have written them without a reload.
     changedFiles: Object.keys(inputs.files ?? {}).filter((name) => inputs.files?.[name] !== mapAt(old, "files")[name]),
   };
-  return { decision: planReconcile(recorded, observed, wanted), observed, paths, remote, wantedUnit, response };
+  return { decision: planReconcile(recorded, observed, wanted), observed, remote, rendered, response, running };
 }
 
-async function reconcileUnit(
-  { urn, log, signal }: Context,
-  inputs: NodeUnitInputs,
-  old: Properties,
-): Promise<Properties> {
-  await using bundle = await createBundle(locateRuntime(inputs.runtime));
+async function reconcileUnit(context: Context, inputs: NodeUnitInputs, old: Properties): Promise<Properties> {
+  const { urn, signal } = context;
+  const bundle = await getBundle(locateRuntime(inputs.runtime));
   const wanted = getNodeConfig(inputs);
-  const { decision, paths, remote, wantedUnit, response } = await observeAndPlan(inputs, old, bundle);
-  const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(remote.configText, wanted) : [];
+  const { id } = wanted.node;
+  // Uploads may take minutes, so they precede the observation.
+  await install(inputs, { configDirectory: unitConfigDirectory(id), bundle }, context);
+  // The stop rule lets a member that does not respond restart, so a failure of SSH must not look like one.
+  const hasPeers = wanted.cluster.peers.length > 0;
+  const { decision, remote, rendered, response, running } = await observeAndPlan(inputs, old, bundle, hasPeers);
+  const { steps } = decision;
+  const configText = remote.files[configFileName];
+  const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(configText, wanted) : [];
   if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
-  await installNode(inputs, paths, wanted, bundle);
-  const write = (content: string) =>
-    writeRemoteFile(inputs, paths.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
-  for (const path of listSiblingFilePaths(inputs, paths)) {
-    const content = inputs.files?.[basename(path)] ?? "";
-    await writeRemoteFile(inputs, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
+  await runRemoteOrThrow(inputs, "preparing the host", createDirectoriesScript(inputs, wanted));
+  if (steps.includes("restart") && response?.ready !== false && running !== undefined) {
+    const options = { ...context, timeoutMs: 6 * probeTimeout, probe: (url: string) => fetchReadiness(inputs, url) };
+    await requireQuorumWithout(running, wanted, options, response !== undefined);
   }
-  if (decision.steps.includes("write-config")) {
-    await write(formatConfigFile(wanted));
-  }
+  const write = (files: Readonly<Record<string, string>>, mode: string, owner = inputs.serviceUser) =>
+    writeUnitFiles(inputs, id, files, { mode, owner });
+  const admission = { [admissionFile]: `${JSON.stringify({ admitted_at: new Date().toISOString() })}\n` };
+  await write({ ...inputs.files, ...(hasConfig(old) ? {} : admission) }, "0400");
+  if (steps.includes("write-config")) await write({ [configFileName]: formatConfigFile(wanted) }, "0600");
   try {
-    if (decision.steps.includes("reload")) {
+    if (steps.includes("reload")) {
       const rejection = await reloadAndWait({
-        sendReload: () =>
-          runRemoteOrThrow(inputs, `reloading ${paths.unit}`, `systemctl reload ${shellQuote(paths.unit)}`),
-        probe: () => fetchUnitReadiness(inputs, paths, wanted),
+        sendReload: () => reloadUnit(inputs, id),
+        probe: () => fetchReadiness(inputs, apiAddress(wanted)),
         before: response,
         wanted,
         signal,
       });
       if (rejection !== undefined) throw new Error(rejection);
-    } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
-      await writeRemoteFile(inputs, paths.unitFile, wantedUnit, "0644", "root:root");
-      await startUnit(inputs, paths, wanted, { log, signal });
+    } else if (steps.some((step) => step === "start" || step === "restart")) {
+      await restartUnit(inputs, id, rendered.unit);
+      // A node that was ready must be ready again, unless the other members have yet to start.
+      const wasReady = response?.ready === true && running !== undefined && !growsIntoCluster(running, wanted);
+      await waitForStart(inputs, wanted, !wasReady && hasPeers, context);
     }
   } catch (error) {
     if (signal.aborted && remote.active) {
-      const reason = `cancelled while node ${wanted.node.id} on ${inputs.host} was applying its new config`;
+      const reason = `cancelled while node ${id} on ${inputs.host} was applying its new config`;
       throw new Error(`${reason}: the node continues, and the next pulumi up waits for it`, { cause: error });
     }
-    if (remote.configText !== undefined && remote.unitText !== undefined) {
-      await write(remote.configText);
-      await writeRemoteFile(inputs, paths.unitFile, remote.unitText, "0644", "root:root");
-      await runRemoteOrThrow(
-        inputs,
-        `restoring ${paths.unit}`,
-        `systemctl daemon-reload\nsystemctl restart ${shellQuote(paths.unit)}`,
-      );
-      throw new Error(`${(error as Error).message}\nThe previous config and unit were restored and started.`, {
-        cause: error,
-      });
+    if (configText === undefined || remote.unitText === undefined) {
+      await removeNode(inputs, id);
+      throw error;
     }
-    await removeUnit(inputs, paths, undefined);
-    throw error;
+    await write(remote.files, "0400");
+    await write({ [configFileName]: configText }, "0600");
+    // A node that rejected a reload still serves, and the stop rule has not allowed it to stop.
+    if (steps.includes("reload"))
+      throw new Error(`${(error as Error).message}\nThe previous files were restored.`, { cause: error });
+    await restartUnit(inputs, id, remote.unitText);
+    throw new Error(`${(error as Error).message}\nThe previous config and unit were restored and started.`, {
+      cause: error,
+    });
   }
-  const state = toState(inputs, wanted, paths, bundle.checksum, wantedUnit);
-  const owner = toText(old["owner"]);
-  if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
-  // Claim last, so that the previous owner keeps the node if anything fails.
-  const claim = createOwnerRecord(urn);
-  await writeRemoteFile(inputs, paths.ownerFile, claim.text, "0600", "root:root");
-  return { ...state, owner: claim.token };
+  await write({ [commandFile]: rendered.command }, "0700", "root");
+  const owner = await claimUnit(inputs, id, remote, { urn, token: old["owner"] });
+  return { ...toState(inputs, wanted, bundle.checksum, rendered.unit), owner };
 }
 
-async function startUnit(
+/** @param mayWait also accepts a node that waits for members that start later */
+async function waitForStart(
   inputs: NodeUnitInputs,
-  paths: UnitPaths,
   wanted: NodeConfig,
-  { log, signal }: Pick<Context, "log" | "signal">,
+  mayWait: boolean,
+  { log, signal }: Context,
 ): Promise<void> {
-  const unit = shellQuote(paths.unit);
-  await runRemoteOrThrow(
-    inputs,
-    `starting ${paths.unit}`,
-    // Reset the failed state so that earlier starts do not count.
-    `systemctl daemon-reload\nsystemctl enable ${unit} 2>&1\nsystemctl reset-failed ${unit} 2>/dev/null || true\nsystemctl restart ${unit}`,
-  );
+  const { id } = wanted.node;
   const limit = parseDuration(inputs.startTimeout);
   const measure = followStartup((line) => void log("info", line));
-  const unitState = { failed: false };
-  const { seen: response } = await poll(
-    async () => {
-      unitState.failed = await hasFailed(inputs, paths.unit);
-      return fetchUnitReadiness(inputs, paths, wanted);
-    },
-    (current) => unitState.failed || isReady(current, wanted),
+  const hasStarted = (response: ReadyResponse | undefined): boolean =>
+    runsConfig(response, id, configChecksum(wanted)) && (response.ready || (mayWait && response.waitingForMembers));
+  const { seen } = await poll(
+    async () => ({ failed: await hasFailed(inputs, id), response: await fetchReadiness(inputs, apiAddress(wanted)) }),
+    ({ failed, response }) => failed || hasStarted(response),
     limit,
     signal,
-    (current) => measure([current]),
+    ({ response }) => measure([response]),
   );
-  if (isReady(response, wanted)) return;
-  const reasons = response === undefined ? "it does not respond" : response.reasons.join("; ");
-  const reason = unitState.failed
+  if (hasStarted(seen.response)) return;
+  const reasons = seen.response === undefined ? "it does not respond" : seen.response.reasons.join("; ");
+  const reason = seen.failed
     ? "has failed"
-    : `was not ready within ${limit / 1000} s of its last progress (target.single_node.start_timeout): ${reasons}`;
-  throw new Error(
-    `node ${wanted.node.id} on ${inputs.host} ${reason}\n` +
-      `Last log lines:\n${await readJournal(inputs, paths.unit)}`,
-  );
+    : `was not ready within ${limit / 1000} s of its last progress (the target's start_timeout): ${reasons}`;
+  throw new Error(`node ${id} on ${inputs.host} ${reason}\nLast log lines:\n${await readJournal(inputs, id)}`);
 }
 
-function isReady(response: ReadyResponse | undefined, wanted: NodeConfig): boolean {
-  return runsConfig(response, wanted.node.id, configChecksum(wanted)) && response.ready;
-}
-
-function toState(
-  inputs: NodeUnitInputs,
-  config: NodeConfig,
-  paths: UnitPaths,
-  runtimeChecksum: string,
-  unit: string,
-): Properties {
+function toState(inputs: NodeUnitInputs, config: NodeConfig, runtimeChecksum: string, unit: string): Properties {
+  const { id } = config.node;
   return {
     ...inputs,
-    nodeId: config.node.id,
-    unit: paths.unit,
-    configFile: paths.configFile,
+    nodeId: id,
+    unit: unitName(id),
+    configFile: join(unitConfigDirectory(id), configFileName),
     status: "running",
     runtimeChecksum,
     unitChecksum: checksumOf(unit),

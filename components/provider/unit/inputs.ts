@@ -1,64 +1,72 @@
-/** The inputs of `quorumkit:host:NodeUnit`, and the paths derived from them. */
-import { join } from "node:path";
-import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig } from "@quorumkit/schema";
+/** The inputs of `quorumkit:host:NodeUnit`, and the unit and the paths derived from them. */
+import { dirname, join } from "node:path";
+import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import * as z from "zod";
 import { backupFolder, copyDirectories } from "../../plan/backups.ts";
-import { renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
-import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
-import { ownerFile } from "../core/ownership.ts";
+import { getNodeBinary, renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { admissionFile, nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
+import type { Bundle } from "./bundle.ts";
+import { getRuntimeDirectory, listPrograms } from "./install.ts";
 
 export type NodeUnitInputs = z.output<typeof nodeUnitInputs>;
 
-/** Paths on the host. */
-export interface UnitPaths {
-  unit: string;
-  unitFile: string;
-  configFile: string;
-  /** Records the unit's owner; see core/ownership.ts. */
-  ownerFile: string;
-  nodeBinary: string;
-  runtimeDirectory: string;
+export const configFileName = "node.yaml";
+
+/** Returns a PATH with these directories before systemd's default. */
+export function formatPath(directories: readonly string[]): string {
+  return [...new Set(directories), "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"].join(":");
 }
 
-export function getUnitPaths(
-  inputs: Pick<NodeUnitInputs, "nodeBinary" | "installDirectory">,
-  nodeId: string,
-  runtimeChecksum: string,
-): UnitPaths {
-  const unit = unitName(nodeId);
-  return {
-    unit,
-    unitFile: join("/etc/systemd/system", unit),
-    configFile: join(unitConfigDirectory(nodeId), "node.yaml"),
-    ownerFile: join(unitConfigDirectory(nodeId), ownerFile),
-    nodeBinary: inputs.nodeBinary ?? join(inputs.installDirectory, "bin", "node"),
-    runtimeDirectory: join(inputs.installDirectory, `runtime-${runtimeChecksum.slice(0, 16)}`),
-  };
-}
-
-export function renderUnitFile(
+/** Returns the unit file, and the script that runs `quorumkit-node` with the same user and programs. */
+export async function renderNodeUnit(
   inputs: NodeUnitInputs,
   config: NodeConfig,
-  unitPaths: UnitPaths,
-  entry: string,
-): string {
-  return renderUnit({
-    nodeId: config.node.id,
+  bundle: Pick<Bundle, "checksum" | "entry">,
+): Promise<{ unit: string; command: string }> {
+  const { id } = config.node;
+  const nodeBinary = getNodeBinary(inputs);
+  const entry = join(getRuntimeDirectory(inputs.installDirectory, bundle.checksum), bundle.entry);
+  const environment = {
+    PATH: formatPath((await listPrograms(inputs)).map(({ directory }) => directory)),
+    QUORUMKIT_ADMISSION_FILE: join(unitConfigDirectory(id), admissionFile),
+  };
+  const unit = renderUnit({
+    nodeId: id,
     system: config.system,
-    nodeBinary: unitPaths.nodeBinary,
-    entry: join(unitPaths.runtimeDirectory, entry),
-    configFile: unitPaths.configFile,
+    nodeBinary,
+    entry,
+    configFile: join(unitConfigDirectory(id), configFileName),
+    environment,
     user: inputs.serviceUser,
     writable: listWritableDirectories(config),
     optional: copyDirectories(config),
     restartSeconds: toSeconds(inputs.restartDelay),
     stopSeconds: toSeconds(inputs.stopTimeout),
     memoryMax: inputs.memoryMax,
+    settings: inputs.settings,
   });
+  const variables = Object.entries({ ...environment, QUORUMKIT_UNIT: unitName(id) }).map((each) => each.join("="));
+  const words = ["runuser", "-u", inputs.serviceUser, "--", "env", ...variables, nodeBinary, entry];
+  return { unit, command: `#!/bin/sh\numask 077\ncd /\nexec ${words.map(shellQuote).join(" ")} "$@"\n` };
+}
+
+/** Returns a script that creates what the node writes to. */
+export function createDirectoriesScript({ serviceUser }: NodeUnitInputs, config: NodeConfig): string {
+  const backups = [backupFolder(config) ?? [], copyDirectories(config)].flat();
+  const { directories, files } = listWritablePaths(config);
+  const own = directories.filter((path) => !backups.includes(path));
+  // An existing directory keeps its permissions: it may be a mount, or /var/log.
+  const shared = [...backups, ...files.map((file) => dirname(file))];
+  const ownerFlags = `-o ${serviceUser} -g ${serviceUser}`;
+  return [
+    ...own.map(shellQuote).map((path) => `install -d -m 0700 ${ownerFlags} ${path}`),
+    ...shared.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${ownerFlags} ${path}`),
+    ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${ownerFlags} /dev/null ${path}`),
+  ].join("\n");
 }
 
 /** Lists the paths that a node writes to, excluding files that it may only need to read. /tmp is private to it (PrivateTmp). */
-export function listWritablePaths(config: NodeConfig): { directories: string[]; files: string[] } {
+function listWritablePaths(config: NodeConfig): { directories: string[]; files: string[] } {
   const named = listPaths(nodeConfigSchema, config, "writes");
   const ofKind = (...wanted: string[]) => named.filter(({ kind }) => wanted.includes(kind)).map(({ path }) => path);
   const outsideTmp = (paths: readonly (string | undefined)[]) =>
@@ -80,6 +88,6 @@ export function listWritableDirectories(config: NodeConfig): string[] {
   return [...new Set([...directories, ...files.map((file) => join(file, ".."))])];
 }
 
-function toSeconds(duration: string): number {
+export function toSeconds(duration: string): number {
   return Math.max(1, Math.ceil(parseDuration(duration) / 1000));
 }

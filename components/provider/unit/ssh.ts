@@ -1,11 +1,17 @@
 /** Runs commands on a host with the system's ssh. It rejects unknown host keys and never prompts. */
 import { spawn } from "node:child_process";
+import { hash } from "node:crypto";
 import { pipeline } from "node:stream/promises";
 import { Readable } from "node:stream";
 import { shellQuote } from "@quorumkit/schema";
-import type { NodeUnitInputs } from "./inputs.ts";
+import type * as z from "zod";
+import type { sshInputs } from "../../resources/host/inputs/ssh.ts";
+import { getScratchDirectory } from "./scratch.ts";
 
-export type SshTarget = Pick<NodeUnitInputs, "host" | "sshPort" | "sshUser" | "identityFile" | "knownHostsFile">;
+export type SshTarget = z.output<z.ZodObject<typeof sshInputs>>;
+
+/** ssh could not connect or log in, or the connection was lost. */
+export class UnreachableError extends Error {}
 
 interface CommandResult {
   code: number;
@@ -13,31 +19,34 @@ interface CommandResult {
   stderr: string;
 }
 
+/** An update runs many short commands, so they share one connection per host. Behind two jump hosts, one address is two hosts. */
+function getSharingOptions({ identityFile = "", knownHostsFile = "", jumpHost = "" }: SshTarget): string[] {
+  const route = hash("sha256", [identityFile, knownHostsFile, jumpHost].join("\n")).slice(0, 12);
+  return ["ControlMaster=auto", `ControlPath=${getScratchDirectory()}/${route}%C`, "ControlPersist=10"];
+}
+
 /** Returns the ssh arguments that run a script as root on the host. */
-function buildSshArguments(target: SshTarget, script: string): string[] {
-  const { host, sshPort, sshUser, identityFile, knownHostsFile } = target;
-  const command = `sh -c ${shellQuote(script)}`;
-  return [
-    "-o",
-    "BatchMode=yes",
-    "-o",
-    "StrictHostKeyChecking=yes",
-    "-o",
-    "ConnectTimeout=15",
-    "-o",
-    "ServerAliveInterval=15",
-    ...(identityFile === undefined
-      ? []
-      : ["-o", "IdentitiesOnly=yes", "-o", `IdentityFile=${quoteSshConfigPath(identityFile)}`]),
+export function buildSshArguments(target: SshTarget, script: string, shared = true): string[] {
+  const { host, sshHost = host, sshPort, sshUser, identityFile, knownHostsFile, jumpHost } = target;
+  const toFlags = (options: readonly string[]): string[] => options.flatMap((option) => ["-o", option]);
+  const common = toFlags([
+    ...["BatchMode=yes", "StrictHostKeyChecking=yes", "ConnectTimeout=15", "ServerAliveInterval=15"],
+    ...(identityFile === undefined ? [] : ["IdentitiesOnly=yes", `IdentityFile=${quoteSshConfigPath(identityFile)}`]),
     ...(knownHostsFile === undefined
       ? []
-      : ["-o", `UserKnownHostsFile=${quoteSshConfigPath(knownHostsFile)}`, "-o", "GlobalKnownHostsFile=/dev/null"]),
-    "-p",
-    String(sshPort),
-    "-l",
-    sshUser,
-    "--",
-    host,
+      : [`UserKnownHostsFile=${quoteSshConfigPath(knownHostsFile)}`, "GlobalKnownHostsFile=/dev/null"]),
+  ]);
+  // ProxyJump would not apply these options to the jump host.
+  const proxy = (jump: string): string => {
+    const words = ["ssh", ...common, "--", `ssh://${jump.includes("@") ? "" : `${sshUser}@`}${jump}`];
+    const [ssh = "", ...rest] = words.map((word) => shellQuote(word).replaceAll("%", "%%"));
+    return `ProxyCommand=${ssh} -W '[%h]:%p' ${rest.join(" ")}`;
+  };
+  const command = `sh -c ${shellQuote(script)}`;
+  return [
+    ...common,
+    ...toFlags([...(shared ? getSharingOptions(target) : []), ...(jumpHost === undefined ? [] : [proxy(jumpHost)])]),
+    ...["-p", String(sshPort), "-l", sshUser, "--", sshHost],
     sshUser === "root" ? command : `sudo -n ${command}`,
   ];
 }
@@ -53,8 +62,9 @@ export async function runRemote(
   script: string,
   input?: string | Readable,
   signal?: AbortSignal,
+  shared = true,
 ): Promise<CommandResult> {
-  const child = spawn("ssh", buildSshArguments(target, script), {
+  const child = spawn("ssh", buildSshArguments(target, script, shared), {
     stdio: ["pipe", "pipe", "pipe"],
     ...(signal === undefined ? {} : { signal }),
   });
@@ -90,23 +100,28 @@ export async function runRemoteOrThrow(
 ): Promise<string> {
   const { code, stdout, stderr } = await runRemote(target, `set -eu\n${script}`, input, signal);
   if (code === 0) return stdout;
-  throw new Error(
-    `${action} on ${target.sshUser}@${target.host}:${target.sshPort} failed (exit code ${code}): ${stderr.trim()}${suggestFix(code, stderr)}`,
-  );
+  const { host, sshHost = host, sshPort, sshUser, jumpHost } = target;
+  // ssh discards the errors of the jump host if the connection is shared.
+  const repeated =
+    code === 255 && jumpHost !== undefined ? await runRemote(target, "true", "", signal, false) : undefined;
+  const cause = repeated?.code === 255 ? repeated.stderr : stderr;
+  const where = `${sshUser}@${sshHost}:${sshPort}${jumpHost === undefined ? "" : ` through ${jumpHost}`}`;
+  const message = `${action} on ${where} failed (exit code ${code}): ${cause.trim()}${suggestFix(code, cause)}`;
+  throw code === 255 ? new UnreachableError(message) : new Error(message);
 }
 
 function suggestFix(code: number, stderr: string): string {
   if (/host key verification failed/i.test(stderr)) {
-    return "\nFix: verify the host key and add it to the known hosts file (target.single_node.systemd.known_hosts_file).";
+    return "\nFix: verify the host key and add it to the known hosts file (the target's known_hosts_file).";
   }
   if (/permission denied/i.test(stderr) && code === 255) {
-    return "\nFix: set target.single_node.systemd.ssh_user and identity_file to a user and key that the host accepts.";
+    return "\nFix: set the target's ssh_user and identity_file to a user and key that the host accepts.";
   }
   if (
     code === 255 &&
     /connection (?:refused|timed out|closed|reset)|no route to host|could not resolve/i.test(stderr)
   ) {
-    return "\nFix: check that the host is up, and that target.single_node.systemd.host and ssh_port point to its SSH server.";
+    return "\nFix: check that the host is up, and that its address and ssh_port point to its SSH server.";
   }
   if (/sudo:/.test(stderr)) return "\nFix: connect as root, or give the user passwordless sudo.";
   return "";

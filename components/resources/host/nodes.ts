@@ -61,12 +61,12 @@ export class NodeProcess extends KitResource {
 /** Arguments of {@link NodeUnit}. */
 export type NodeUnitArgs = ResourceArgs<
   typeof nodeUnitInputs,
-  "identityFile" | "knownHostsFile" | "secretConfig" | "files" | "nodeBinary" | "runtime"
+  "sshHost" | "jumpHost" | "identityFile" | "knownHostsFile" | "secretConfig" | "files" | "nodeBinary" | "runtime"
 >;
 
 /**
  * Installs Node.js, the node runtime, a config file and a hardened unit on a host, and waits until the node is ready.
- * Changes to hot-reloadable options are reloaded, and other changes restart the unit. The import id is
+ * Changes to hot-reloadable options are reloaded, and other changes restart the unit once its cluster can do without it. The import id is
  * `HOST/quorumkit-NODE.service`.
  */
 export class NodeUnit extends KitResource {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { readNodeConfig } from "@quorumkit/schema";
 import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
-import { getUnitPaths, renderUnitFile } from "../../provider/unit/inputs.ts";
+import { renderNodeUnit } from "../../provider/unit/inputs.ts";
 import { nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import type { SingleNodeArgs } from "./spec.ts";
 import { SingleNode } from "./single-node.ts";
@@ -404,7 +404,7 @@ describe("a systemd unit", () => {
     assert.partialDeepStrictEqual(given, { ...systemd, ...singleNode });
     const inputs = nodeUnitInputs.parse({ ...given, files: {} });
     const config = readNodeConfig(given["config"]).value ?? assert.fail();
-    const unit = renderUnitFile(inputs, config, getUnitPaths(inputs, "orders-1", "abc"), "main.js");
+    const { unit } = await renderNodeUnit(inputs, config, { checksum: "abc", entry: "main.js" });
     assert.match(unit, /^ExecStart=\/usr\/local\/bin\/node \/srv\/kit\/runtime-abc\/main\.js /m);
     for (const line of ["User=orders", "RestartSec=7s", "TimeoutStopSec=42s", "MemoryMax=3G"]) {
       assert.ok(unit.split("\n").includes(line), `${line} is not in ${unit}`);

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { defineInputs, wireMap } from "./common.ts";
 import { kubernetesConnectionSchema, kubernetesMemberSchema } from "./kubernetes.ts";
+import { sshAccessInputs } from "./ssh.ts";
 
 /** A copy, because the SDKs have a separate type for it. */
 const member = kubernetesMemberSchema.extend({});
@@ -21,6 +22,8 @@ export const memberStorageSchema = defineInputs({
       node: z.string(),
     })
     .optional(),
+  /** The members' hosts, in the order of `directories` and `addresses`, if each has its own. */
+  hosts: z.array(z.object({ ...sshAccessInputs })).optional(),
   docker: z.object({ host: z.string(), volumes: z.array(z.string()) }).optional(),
   kubernetes: z
     .object({ connection: kubernetesConnectionSchema, namespace: z.string(), members: z.array(member) })

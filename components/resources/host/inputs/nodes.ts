@@ -1,6 +1,7 @@
 /** The inputs of the resources in ../nodes.ts. */
 import * as z from "zod";
 import { absolutePathInput, copiesInput, defineInputs, durationInput, ownerInputs, wireMap } from "./common.ts";
+import { installInputs, serviceUserInput, settingsInput, sshInputs } from "./ssh.ts";
 
 /** A node config in two parts; see plan/secrets.ts. */
 export const configInputs = {
@@ -54,28 +55,15 @@ export const nodeProcessOutputs = [
 ];
 
 export const nodeUnitInputs = defineInputs({
-  /** The host. Together with the node id it identifies the unit. */
-  host: z.string().min(1),
-  /** The SSH port. Default: 22. */
-  sshPort: z.int().default(22),
-  /** The SSH user: root, or a user with passwordless sudo. Default: `root`. */
-  sshUser: z.string().min(1).default("root"),
-  /** Private key file. Default: ssh's default. */
-  identityFile: absolutePathInput.optional(),
-  /** Known hosts file. Unknown host keys are always rejected. Default: ssh's default. */
-  knownHostsFile: absolutePathInput.optional(),
+  ...sshInputs,
   ...configInputs,
   /** Contents of the files next to the config, by name. Secret. */
   files: filesInput(["node.yaml"]),
   /** The user that the node runs as, created if missing. Default: `quorumkit`. */
-  serviceUser: z
-    .string()
-    .regex(/^[a-z_][a-z0-9_-]{0,31}$/, "must be a valid user name")
-    .default("quorumkit"),
-  /** Install directory for Node.js and the node runtime. Default: `/opt/quorumkit`. */
-  installDirectory: absolutePathInput.default("/opt/quorumkit"),
-  /** Path of Node.js 24 on the host. Default: a copy of the Node.js that runs Pulumi. */
-  nodeBinary: absolutePathInput.optional(),
+  serviceUser: serviceUserInput.default("quorumkit"),
+  ...installInputs,
+  /** systemd settings that replace or add to those of the hardened unit. */
+  settings: settingsInput,
   /** The delay before systemd restarts a failed node (`RestartSec`). Default: `5s`. */
   restartDelay: durationInput.default("5s"),
   /** The unit's memory limit (`MemoryMax`). Default: `infinity`. */

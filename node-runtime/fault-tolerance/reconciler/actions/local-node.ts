@@ -51,9 +51,16 @@ export async function stopLocal(
 
 /**
  * Call it before stopping a node that must start again.
- * @throws ActionError if its etcd or its engine is missing
+ * @throws ActionError if its etcd or its engine is missing, or if only systemd may start it
  */
 export async function requirePrograms(config: NodeConfig): Promise<void> {
+  // A process outside the unit would lack its hardening, and would block the unit's ports.
+  const unit = process.env["QUORUMKIT_UNIT"];
+  if (unit !== undefined) {
+    throw new ActionError(
+      `${config.node.id} is started by systemd, so nothing was changed. Use quorumkit recover in the stack's project, or systemctl restart ${unit}`,
+    );
+  }
   const { consensus, node, system } = config;
   const { engine, clusterEngine } = getWorkload(system);
   const managed = [engine, clusterEngine].find((each) => each?.settings(config).managed);

@@ -1,0 +1,86 @@
+/** Reads what the preflight needs to know about a host, and changes nothing. */
+import { join } from "node:path";
+import { shellQuote } from "@quorumkit/schema";
+import type * as z from "zod";
+import { getNodeBinary, unitName } from "../../plan/systemd-unit.ts";
+import type { preflightHostSchema } from "../../resources/host/inputs/units.ts";
+import { stateFiles } from "../backup/member-storage.ts";
+import { listPrograms } from "./install.ts";
+import { runRemoteOrThrow } from "./ssh.ts";
+
+export type PreflightHost = z.output<typeof preflightHostSchema>;
+
+export interface HostFacts {
+  /** As `uname -m` prints it. */
+  machine: string;
+  /** The required commands and files that it lacks. */
+  missing: string[];
+  /** Whether a program has yet to be uploaded. */
+  needsUpload: boolean;
+  /** For each path, the free bytes and the mount point of its file system. */
+  disks: Record<string, { free: number; mount: string }>;
+  /** The ports that processes outside the cluster's units listen on, for example `tcp/8080`. */
+  busyPorts: string[];
+  hasData: boolean;
+  runsMember: boolean;
+  /** The lower bound of its clock's offset from this host's, in milliseconds. Negative if it is behind. */
+  clockOffset: number;
+}
+
+const commands = ["systemctl", "useradd", "runuser", "flock", "tar", "gzip", "sha256sum", "base64", "find"];
+
+/** @throws if the host cannot be reached */
+export async function readHostFacts(host: PreflightHost, paths: readonly string[]): Promise<HostFacts> {
+  const { member, units, requires } = host;
+  const each = (words: readonly string[], body: string) =>
+    `for x in ${words.map(shellQuote).join(" ")}; do ${body}; done`;
+  const installed = [getNodeBinary(host), ...(await listPrograms(host)).map(({ directory }) => directory)];
+  // Sockets are listed before and after the ports, because a unit may open or close one in between.
+  const ownSockets = each(
+    units.map((name) => `/${unitName(name)}`),
+    `for file in $(grep -lsF "$x" /proc/[0-9]*/cgroup); do ls -l "\${file%cgroup}fd" 2>/dev/null | sed -n 's/.*socket:\\[\\(.*\\)\\]/own \\1/p'; done`,
+  );
+  const script = [
+    "set +e; echo machine $(uname -m)",
+    "[ -d /run/systemd/system ] || echo missing systemd",
+    each(commands, `command -v "$x" >/dev/null || echo "missing $x"`),
+    each(requires, `[ -e "$x" ] || echo "missing $x"`),
+    each(installed, `[ -e "$x" ] || echo upload`),
+    each(paths, `while [ ! -e "$x" ]; do x=$(dirname "$x"); done; echo disk $(df -Pk "$x" | tail -n 1)`),
+    each(member ? stateFiles.map((file) => join(member.dataDirectory, file)) : [], `[ -e "$x" ] && echo data`),
+    each(member ? [unitName(member.id)] : [], `systemctl is-active --quiet "$x" && echo active`),
+    ownSockets,
+    `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep ' 0A ' | sed 's/^/tcp /'`,
+    `cat /proc/net/udp /proc/net/udp6 2>/dev/null | grep ' 07 ' | sed 's/^/udp /'`,
+    ownSockets,
+    "true",
+  ];
+  const output = await runRemoteOrThrow(host, "checking the host", script.join("\n"));
+  const before = Date.now();
+  const time = 1_000 * Number.parseFloat(await runRemoteOrThrow(host, "reading the clock", "date +%s.%N"));
+  return { ...parseHostFacts(output, paths), clockOffset: time - Math.min(Math.max(time, before), Date.now()) };
+}
+
+export function parseHostFacts(output: string, paths: readonly string[]): Omit<HostFacts, "clockOffset"> {
+  const lines = output.split("\n").map((line) => line.trim().split(/\s+/));
+  const select = (key: string): string[][] => lines.filter(([first]) => first === key).map((words) => words.slice(1));
+  const own = new Set(select("own").flat());
+  const listPorts = (protocol: string): string[] =>
+    select(protocol)
+      .filter((columns) => !own.has(columns[9] ?? ""))
+      .map(([, local = ""]) => `${protocol}/${Number.parseInt(local.slice(-4), 16)}`);
+  const disks = select("disk").map((columns, index) => {
+    // The name of the file system may contain spaces.
+    const used = columns.findIndex((column) => column.endsWith("%"));
+    return [paths[index] ?? "", { free: 1_024 * Number(columns[used - 1]), mount: columns.slice(used + 1).join(" ") }];
+  });
+  return {
+    machine: select("machine").join(),
+    missing: select("missing").map((words) => words.join(" ")),
+    needsUpload: select("upload").length > 0,
+    disks: Object.fromEntries(disks) as HostFacts["disks"],
+    busyPorts: [...listPorts("tcp"), ...listPorts("udp")],
+    hasData: select("data").length > 0,
+    runsMember: select("active").length > 0,
+  };
+}

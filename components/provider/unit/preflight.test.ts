@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type HostFacts, parseHostFacts } from "./host-facts.ts";
+import { hostPreflight } from "./preflight.ts";
+
+const context = { urn: "urn:preflight", log: () => Promise.resolve(), signal: new AbortController().signal };
+
+/** Hosts are written as `name@address`. */
+function toInputs(hosts: string, more: object = {}) {
+  const toHost = (text: string) => {
+    const [name = "", host] = text.split("@");
+    const ports = [{ port: 8382, udp: true, option: "vectors.weaviate.port" }];
+    const member = { id: name, dataDirectory: "/data" };
+    return { name, host, member, units: [name], ports, dataDirectories: ["/data"], requires: [] };
+  };
+  return { cluster: "orders", hosts: hosts.split(" ").map(toHost), restores: false, ...more };
+}
+
+const running = { hasData: true, runsMember: true };
+
+/** @param states by address. A host that is not among them is empty */
+async function check(
+  before: string,
+  after: string,
+  states: Record<string, Partial<HostFacts> | "dead">,
+  more?: object,
+) {
+  const handler = hostPreflight(new Map(), ({ host }, paths) => {
+    const state = states[host];
+    if (state === "dead") return Promise.reject(new Error("No route to host"));
+    const disks = Object.fromEntries(paths.map((path) => [path, { free: 2 ** 40, mount: "/" }]));
+    const empty = {
+      machine: "aarch64",
+      missing: [],
+      needsUpload: true,
+      busyPorts: [],
+      hasData: false,
+      runsMember: false,
+    };
+    return Promise.resolve({ ...empty, disks, clockOffset: 0, ...state });
+  });
+  const failures = await handler.check?.(context, toInputs(before), toInputs(after, more));
+  return (failures ?? []).map(({ reason }) => reason).join("\n");
+}
+
+const three = "a@1 b@2 c@3";
+
+test("reports every problem with its host", async () => {
+  const states: Parameters<typeof check>[2] = {
+    1: "dead",
+    2: { busyPorts: ["udp/8382"], clockOffset: -3_000 },
+    3: { missing: ["tar"], disks: {} },
+  };
+  const reasons = await check(three, three, states);
+  for (const expected of [
+    /^host a \(1\): No route/m,
+    /^host b \(2\): port 8382/m,
+    /^host b \(2\): its clock is 3.0 s behind/m,
+  ])
+    assert.match(reasons, expected);
+  assert.match(reasons, /^host c \(3\): tar is missing[^]*^host c \(3\): the disk of \/data/m);
+});
+
+test("one dead member may move, and any number of members may be replaced under new names", async () => {
+  assert.equal(await check(three, "a@1 b@2 c@4", { 1: running, 2: running, 3: "dead" }), "");
+  assert.equal(await check(three, "a@1 d@4 e@5", { 1: running, 2: running, 3: "dead" }), "");
+  assert.equal(await check(three, "a@4 b@5 c@6", {}), "", "the old hosts never had data");
+});
+
+test("rejects moves that would leave the data behind", async () => {
+  assert.match(
+    await check(three, "a@1 b@2 c@4", { 1: running, 2: running, 3: running }),
+    /c \(3\) still runs its member/,
+  );
+  assert.match(await check(three, "a@1 b@4 c@5", { 1: running, 2: "dead", 3: "dead" }), /2 members would start empty/);
+  const dead = { 1: "dead", 2: "dead", 3: "dead" } as const;
+  assert.match(await check(three, "d@4 e@5 f@6", dead), /no member that stays has the cluster's data/);
+  assert.equal(await check(three, "a@4 b@5 c@6", dead, { restores: true }), "");
+  assert.match(await check(three, "d@4 e@5 f@6", { ...dead, 3: running }, { restores: true }), /no member that stays/);
+  const leftovers = { hasData: true };
+  assert.match(await check(three, "d@4 e@5 f@6", { 1: running, 4: leftovers }), /no member that stays/);
+  assert.match(await check("a@1", "a@4", { 1: leftovers, 4: leftovers }), /may be the same host/);
+});
+
+test("rejects a backup directory that is not shared", async () => {
+  assert.match(await check(three, three, {}, { backupDirectory: "/backups" }), /\/backups is on the root file system/);
+});
+
+test("a port of the cluster's own units is not busy", () => {
+  const socket = (local: string, inode: number) => `0: ${local} 00000000:0000 0A 0:0 00:0 0 999 0 ${inode} 1`;
+  const output = [
+    "machine x86_64",
+    "disk my nas 100 40 60 40% /mnt/my data",
+    `tcp ${socket("00000000:094C", 11)}`,
+    `tcp ${socket("00000000000000000000000000000000:1F90", 12)}`,
+    "own 11",
+  ];
+  const { busyPorts, disks } = parseHostFacts(output.join("\n"), ["/data"]);
+  assert.deepEqual([busyPorts, disks], [["tcp/8080"], { "/data": { free: 60 * 1_024, mount: "/mnt/my data" } }]);
+});
