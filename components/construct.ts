@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { version } from "@quorumkit/schema/internal/version.ts";
-import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "./index.ts";
+import { ComposeCluster, HostCluster, KubernetesCluster, LocalCluster, SingleNode } from "./index.ts";
 
 type Component = new (name: string, args: never, opts: pulumi.ComponentResourceOptions) => pulumi.ComponentResource;
 
@@ -14,6 +14,7 @@ const components = new Map<string, Component>([
   ["quorumkit:single-node:SingleNode", SingleNode],
   ["quorumkit:local-cluster:LocalCluster", LocalCluster],
   ["quorumkit:compose:ComposeCluster", ComposeCluster],
+  ["quorumkit:hosts:HostCluster", HostCluster],
   ["quorumkit:kubernetes:KubernetesCluster", KubernetesCluster],
 ]);
 

@@ -2,6 +2,9 @@
 export { ComposeCluster } from "./targets/compose/compose-cluster.ts";
 export type { ChildName as ComposeClusterChildName, ComposeClusterArgs } from "./targets/compose/spec.ts";
 export type { Children as ComposeClusterChildren } from "./targets/compose/children.ts";
+export { HostCluster } from "./targets/hosts/host-cluster.ts";
+export type { ChildName as HostClusterChildName, HostClusterArgs } from "./targets/hosts/spec.ts";
+export type { Children as HostClusterChildren } from "./targets/hosts/children.ts";
 export { KubernetesCluster, type KubernetesClusterArgs } from "./targets/kubernetes/kubernetes-cluster.ts";
 export type { Children as KubernetesClusterChildren } from "./targets/kubernetes/children.ts";
 export {

@@ -11,6 +11,7 @@ const targets: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
   "quorumkit:local-cluster:LocalCluster": "local-cluster",
   "quorumkit:compose:ComposeCluster": "compose",
   "quorumkit:kubernetes:KubernetesCluster": "kubernetes",
+  "quorumkit:hosts:HostCluster": "hosts",
 };
 
 /** Specs without a mode passed before the planner existed, so their policy is only advisory. */
@@ -34,12 +35,13 @@ export const zonePolicies: readonly Policy[] = [
 function checkZoneLoss({ type, urn, props }: Resource): Finding[] {
   const kind = targets[type];
   if (kind === undefined || props["preset"] !== "production") return [];
-  const spec = parseSpec(props);
+  const spec = parseSpec(props, kind);
   const intolerable = spec === undefined ? [] : getIntolerableZoneLosses(planLosses(spec, kind));
   const [first] = intolerable;
   if (first === undefined) return [];
-  const option = spec?.regions.mode === undefined ? "placement.zones" : "regions.list[].zones of each region";
-  const fix = `at least three members${kind === "kubernetes" ? "" : " on Kubernetes"}, and three zones in ${option}`;
+  const zones = kind === "hosts" ? "target.hosts.list" : "placement.zones";
+  const option = spec?.regions.mode === undefined ? zones : "regions.list[].zones of each region";
+  const fix = `at least three members${kind === "kubernetes" || kind === "hosts" ? "" : " on Kubernetes"}, and three zones in ${option}`;
   const message = `this production cluster does not tolerate the loss of ${describeLossSubject(first.kind, intolerable)} (writes: ${first.writes}; data: ${first.data}); use ${fix}`;
   return [{ urn, message }];
 }
@@ -48,11 +50,12 @@ function checkZoneLoss({ type, urn, props }: Resource): Finding[] {
 const plannerInputs = ["name", "system", "preset", "size", "members", "placement", "regions"];
 
 /** Returns undefined if a planner input is still unknown, or if the component itself rejects the spec. */
-function parseSpec(props: Resource["props"]): ClusterSpec | undefined {
+function parseSpec(props: Resource["props"], kind: ClusterSpec["target"]["kind"]): ClusterSpec | undefined {
   const args = Object.fromEntries(Object.entries(props).filter(([key]) => Object.hasOwn(clusterSpecSchema.shape, key)));
   const regions = isMap(args["regions"]) ? { ...args["regions"], secret: undefined } : args["regions"];
   if (plannerInputs.some((key) => containsUnknown(key === "regions" ? regions : args[key]))) return undefined;
-  return readClusterArgs(withoutUnknown(args)).value;
+  if (kind === "hosts" && containsUnknown(at(args, "target", "hosts", "list"))) return undefined;
+  return readClusterArgs(withoutUnknown(args), kind === "hosts" ? kind : undefined).value;
 }
 
 /** Drops unknown values, so that defaults apply. */

@@ -4,6 +4,7 @@ import {
   ComposeCluster,
   discoverKubernetes,
   discoverOrPreviewOffline,
+  HostCluster,
   KubernetesCluster,
   LocalCluster,
   SingleNode,
@@ -44,8 +45,19 @@ async function createNodes(name: string, args: StackArgs): Promise<Record<string
   if (args.target?.kind === "local-cluster") {
     return getOutputs(new LocalCluster(name, args), ["addresses", "metricsAddresses", "statusPages", ...memberOutputs]);
   }
+  const monitoring = ["prometheusAddress", "alertmanagerAddress", "grafanaAddress", "grafanaPassword"] as const;
+  if (args.target?.kind === "hosts") {
+    const own = [
+      "addresses",
+      "loadBalancerAddresses",
+      "monitoringTunnel",
+      "privatePorts",
+      "scrapeConfig",
+      "alertRules",
+    ] as const;
+    return getOutputs(new HostCluster(name, args), [...own, ...monitoring, ...memberOutputs]);
+  }
   if (args.target?.kind === "compose") {
-    const monitoring = ["prometheusAddress", "alertmanagerAddress", "grafanaAddress", "grafanaPassword"] as const;
     return getOutputs(new ComposeCluster(name, args), ["addresses", ...monitoring, "statusPages", ...memberOutputs]);
   }
   const node = new SingleNode(name, args);
@@ -71,7 +83,7 @@ function getKubernetesOutputs(cluster: KubernetesCluster): Record<string, unknow
   return getOutputs(cluster, ["clusterAddress", "namespace", "grafanaPassword", ...memberOutputs]);
 }
 
-type Cluster = SingleNode | LocalCluster | ComposeCluster | KubernetesCluster;
+type Cluster = SingleNode | LocalCluster | ComposeCluster | HostCluster | KubernetesCluster;
 
 const accessOutputs = [
   "address",

@@ -3,17 +3,17 @@ import type { Input } from "@pulumi/pulumi";
 
 /** A cluster and its supporting services. */
 export interface ClusterArgs {
-  /** Name of the cluster. It is the prefix of node and resource names. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, global. Since 0.1.0. */
+  /** Name of the cluster. It is the prefix of node and resource names. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts, global. Since 0.1.0. */
   name: string;
-  /** System that the cluster runs. It determines the workload, ports, API paths, metric prefix and defaults. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
+  /** System that the cluster runs. It determines the workload, ports, API paths, metric prefix and defaults. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. Since 0.1.0. */
   system: "ollamamax" | "coordinator" | "grape" | "maif";
-  /** Environment preset. Its values override the system's defaults. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
+  /** Environment preset. Its values override the system's defaults. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. Since 0.1.0. */
   preset?: "development" | "staging" | "production" | "high-availability";
-  /** Cluster size preset. Its values override those of the environment preset. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
+  /** Cluster size preset. Its values override those of the environment preset. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. Since 0.1.0. */
   size?: "small" | "medium" | "large";
-  /** Number of members, the nodes that vote and store data: 1, 3, 5 or 7. Default: 1. Range: 1 to 7. Unit: nodes. Apply mode: rolling. Must not be an Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
+  /** Number of members, the nodes that vote and store data: 1, 3, 5 or 7. Default: 1. Range: 1 to 7. Unit: nodes. Apply mode: rolling. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. Since 0.1.0. */
   members?: number;
-  /** Number of gateways, the stateless nodes that serve the API from the members' store. Default: 0. Range: 0 to 100. Unit: nodes. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
+  /** Number of gateways, the stateless nodes that serve the API from the members' store. Default: 0. Range: 0 to 100. Unit: nodes. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. Since 0.1.0. */
   gateways?: number;
   target?: TargetArgs;
   placement?: Input<PlacementArgs>;
@@ -46,12 +46,13 @@ export interface ClusterArgs {
 
 /** Where the cluster runs. */
 export interface TargetArgs {
-  /** Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, or a cluster on Kubernetes. Default: "single-node". Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes. Since 0.1.0. */
-  kind?: "single-node" | "local-cluster" | "compose" | "kubernetes";
+  /** Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, a cluster on Kubernetes, or a cluster on Linux hosts with systemd. Default: "single-node". Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. Since 0.1.0. */
+  kind?: "single-node" | "local-cluster" | "compose" | "kubernetes" | "hosts";
   singleNode?: TargetSingleNodeArgs;
   localCluster?: TargetLocalClusterArgs;
   compose?: TargetComposeArgs;
   kubernetes?: TargetKubernetesArgs;
+  hosts?: TargetHostsArgs;
 }
 
 /** Deploys one node on one host. */
@@ -94,7 +95,7 @@ export interface TargetSingleNodeSystemdArgs {
   serviceUser?: string;
   /** Directory on the host in which the node runtime is installed. Default: "/opt/quorumkit". Apply mode: rolling. Since 0.1.0. */
   installDirectory?: string;
-  /** Path of Node.js 24 on the host. If unset, the Node.js binary that runs Pulumi is copied there, which requires the same operating system and CPU architecture. Apply mode: rolling. Since 0.1.0. */
+  /** Path of Node.js 24 on the host. If unset, quorumkit installs one for the host's CPU architecture. Apply mode: rolling. Since 0.1.0. */
   nodeBinary?: string;
   /** Delay before systemd restarts a failed node (RestartSec). Default: "5s". Range: 1s to 10m. Apply mode: rolling. Since 0.1.0. */
   restartDelay?: string;
@@ -279,6 +280,78 @@ export interface TargetKubernetesMonitoringArgs {
   labels?: Record<string, string>;
 }
 
+/** Deploys a cluster to Linux hosts as systemd units, with the system's ssh client. */
+export interface TargetHostsArgs {
+  /** The hosts. Their roles determine members and gateways, and which supporting services are deployed. Default: []. Apply mode: rolling. Since 0.1.0. */
+  list?: TargetHostsListItemArgs[];
+  /** SSH port of the host. Default: 22. Range: 1 to 65535. Apply mode: hot. Since 0.1.0. */
+  sshPort?: number;
+  /** SSH user. It must be root or have passwordless sudo. Default: "root". Apply mode: hot. Since 0.1.0. */
+  sshUser?: string;
+  /** Path of the SSH private key. If unset, ssh uses its agent and ~/.ssh/config. Apply mode: hot. Since 0.1.0. */
+  identityFile?: string;
+  /** Path of the SSH known_hosts file. Unknown host keys are always rejected. Apply mode: hot. Since 0.1.0. */
+  knownHostsFile?: string;
+  /** Host through which ssh connects, as [user@]host[:port]. It uses identity_file and known_hosts_file too, and the user defaults to ssh_user. Apply mode: hot. Since 0.1.0. */
+  jumpHost?: string;
+  /** User account that runs the node. It is created as a system user if it does not exist. Default: "quorumkit". Apply mode: rolling. Since 0.1.0. */
+  serviceUser?: string;
+  /** Directory on the host in which the node runtime is installed. Default: "/opt/quorumkit". Apply mode: rolling. Since 0.1.0. */
+  installDirectory?: string;
+  /** Path of Node.js 24 on the host. If unset, quorumkit installs one for the host's CPU architecture. Apply mode: rolling. Since 0.1.0. */
+  nodeBinary?: string;
+  /** Delay before systemd restarts a failed node (RestartSec). Default: "5s". Range: 1s to 10m. Apply mode: rolling. Since 0.1.0. */
+  restartDelay?: string;
+  /** Memory limit of the unit (MemoryMax). Default: "infinity". Apply mode: rolling. Since 0.1.0. */
+  memoryMax?: string;
+  binaries?: TargetHostsBinariesArgs;
+  firewall?: TargetHostsFirewallArgs;
+  /** How long `pulumi up` waits for each unit, and then the whole cluster, to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "2m". Range: 5s to 15m. Apply mode: hot. Since 0.1.0. */
+  startTimeout?: string;
+  /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. Since 0.1.0. */
+  stopTimeout?: string;
+  /** Keeps the data directories when the stack is destroyed. Default: true. Apply mode: hot. Since 0.1.0. */
+  keepData?: boolean;
+}
+
+/** One Linux host with systemd. */
+export interface TargetHostsListItemArgs {
+  /** Name of the host in this cluster. The ID of its node is the cluster's name, a hyphen and this name. Apply mode: rolling. Must not be an Output on: hosts. Since 0.1.0. */
+  name: string;
+  /** IPv4 address or DNS name at which the other hosts reach this host. A new address replaces a dead host: its member starts empty and copies the data from the others. Apply mode: rolling. Since 0.1.0. */
+  address: string;
+  /** What the host runs: a member or a gateway, a load balancer, and monitoring (Prometheus, Alertmanager and Grafana). Default: ["member"]. Apply mode: rolling. Must not be an Output on: hosts. Since 0.1.0. */
+  roles?: ("member" | "gateway" | "load-balancer" | "monitoring")[];
+  /** Availability zone or other failure domain of the host. The failure planner uses it. Apply mode: rolling. Since 0.1.0. */
+  zone?: string;
+  /** IP address or name that ssh connects to. Defaults to address. Apply mode: hot. Since 0.1.0. */
+  sshHost?: string;
+  /** SSH port of this host. Defaults to target.hosts.ssh_port. Range: 1 to 65535. Apply mode: hot. Since 0.1.0. */
+  sshPort?: number;
+}
+
+/** Programs of supporting services that the hosts already have. */
+export interface TargetHostsBinariesArgs {
+  /** Path of nginx 1.22 or later on the hosts. If unset, quorumkit installs it. Apply mode: rolling. Since 0.1.0. */
+  nginx?: string;
+  /** Path of Prometheus on the hosts. If unset, quorumkit installs it. Apply mode: rolling. Since 0.1.0. */
+  prometheus?: string;
+  /** Path of Alertmanager on the hosts. If unset, quorumkit installs it. Apply mode: rolling. Since 0.1.0. */
+  alertmanager?: string;
+  /** Path of Grafana on the hosts. If unset, quorumkit installs it. Apply mode: rolling. Since 0.1.0. */
+  grafana?: string;
+  /** Path of the node exporter on the hosts. If unset, quorumkit installs it. Apply mode: rolling. Since 0.1.0. */
+  nodeExporter?: string;
+}
+
+/** nftables rules that close the cluster's private ports to everyone else. */
+export interface TargetHostsFirewallArgs {
+  /** Installs the rules on every host. They have their own table, and do not affect other ports. Default: false. Apply mode: hot. Must not be an Output on: hosts. Since 0.1.0. */
+  enabled?: boolean;
+  /** Networks that may reach the private ports in addition to the hosts, such as that of your Prometheus. Default: []. Apply mode: hot. Since 0.1.0. */
+  allow?: string[];
+}
+
 /** The region, zones, racks and labels of the nodes. */
 export interface PlacementArgs {
   /** Region that all nodes run in. Apply mode: rolling. Since 0.1.0. */
@@ -304,7 +377,7 @@ export interface ApiArgs {
   plainHttp?: Input<"redirect" | "serve" | "off">;
   /** Additional names to accept in the Host header while security.auth is disabled, for example the name that a local reverse proxy forwards. Loopback names, api.host and node.address are always accepted. If the list is empty, a node that listens on a non-loopback address accepts any name. Default: []. Apply mode: hot. Since 0.1.0. */
   allowedHosts?: Input<Input<string>[]>;
-  /** Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted. Default: []. Apply mode: rolling. Since 0.1.0. */
+  /** Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted. Default: []. Apply mode: hot. Since 0.1.0. */
   trustedProxies?: Input<Input<string>[]>;
   /** Maximum size of a request body. Streamed uploads of artifacts and models have separate limits. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: rolling. Since 0.1.0. */
   bodyLimit?: Input<string>;
@@ -394,9 +467,9 @@ export interface P2pTlsArgs {
 
 /** The store that holds the cluster's state (SQLite or etcd), and its Raft settings. */
 export interface ConsensusArgs {
-  /** Store for the cluster's state: `embedded` (SQLite) or `etcd`. Defaults to `embedded` for a single node and to `etcd` otherwise. Apply mode: migrate. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Store for the cluster's state: `embedded` (SQLite) or `etcd`. Defaults to `embedded` for a single node and to `etcd` otherwise. Apply mode: migrate. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   engine?: Input<"embedded" | "etcd">;
-  /** Whether the node starts and supervises its own etcd (`managed`) or connects to consensus.endpoints (`external`). Default: "managed". Apply mode: migrate. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Whether the node starts and supervises its own etcd (`managed`) or connects to consensus.endpoints (`external`). Default: "managed". Apply mode: migrate. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   mode?: Input<"managed" | "external">;
   /** Client URLs of an external etcd. Default: []. Apply mode: rolling. Since 0.1.0. */
   endpoints?: Input<Input<string>[]>;
@@ -786,7 +859,7 @@ export interface NetworkConnectionPoolArgs {
 
 /** Metrics, logs, traces and alerts. */
 export interface MonitoringArgs {
-  /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Address that the metrics endpoint binds to. Defaults to api.host. Metrics are unauthenticated, so on single-node and local-cluster it defaults to 127.0.0.1 if other hosts can reach the API. Apply mode: rolling. Since 0.1.0. */
   metricsHost?: Input<string>;
@@ -811,7 +884,7 @@ export interface MonitoringArgs {
   scrapeInterval?: Input<string>;
   /** How long Prometheus retains metrics. Deletes data if lowered: older metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. Since 0.1.0. */
   metricsRetention?: Input<string>;
-  /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   alertingEnabled?: Input<boolean>;
 }
 
@@ -833,7 +906,7 @@ export interface MonitoringTracingArgs {
 
 /** Scheduled full and incremental backups of all data, stored outside the node. */
 export interface BackupArgs {
-  /** Enables scheduled backups. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Enables scheduled backups. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** Cron schedule for full backups, in UTC. Default: "0 2 * * *". Apply mode: hot. Since 0.1.0. */
   schedule?: Input<string>;
@@ -881,7 +954,7 @@ export interface BackupDrillArgs {
 
 /** The primary backup location. Every backup is written here first. */
 export interface BackupStorageArgs {
-  /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   type?: Input<"filesystem" | "s3">;
   /** Directory for backups if the type is `filesystem`. Defaults to `<data_dir>-backups`. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
   path?: Input<string>;
@@ -1589,7 +1662,7 @@ export interface ArtifactsRepairArgs {
 
 /** The Ollama servers that the target deploys with the nodes of system ollamamax. */
 export interface ModelServersArgs {
-  /** Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on Compose and Kubernetes, and `external` on other targets. Default: "auto". Apply mode: migrate. Must not be an Output on: compose. Since 0.1.0. */
+  /** Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on hosts, Compose and Kubernetes, and `external` on other targets. Default: "auto". Apply mode: migrate. Must not be an Output on: compose. Since 0.1.0. */
   placement?: Input<"auto" | "beside" | "external">;
   /** Container image of the model server, if it runs as a container. Default: "ollama/ollama:0.24.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
@@ -1620,7 +1693,7 @@ export interface ModelServersLimitsArgs {
 
 /** GPU allocation of each model server. */
 export interface ModelServersGpusArgs {
-  /** Number of GPUs for each model server. With 0, models run on the CPU. Default: 0. Range: 0 to 64. Unit: GPUs. Apply mode: rolling. Since 0.1.0. */
+  /** Number of GPUs for each model server. With 0, models run on the CPU. On the target hosts, any other number gives it all GPUs of its host. Default: 0. Range: 0 to 64. Unit: GPUs. Apply mode: rolling. Since 0.1.0. */
   count?: Input<number>;
   /** Name of the Kubernetes extended resource that represents a GPU. Only on target kubernetes. Default: "nvidia.com/gpu". Apply mode: rolling. Since 0.1.0. */
   resource?: Input<string>;
@@ -1891,37 +1964,37 @@ export interface RegionsDnsArgs {
   failureThreshold?: Input<number>;
 }
 
-/** The nginx load balancer in front of the nodes. Only on target compose or kubernetes. */
+/** The nginx load balancer in front of the nodes. Only on target compose or kubernetes or hosts. */
 export interface LoadBalancerArgs {
-  /** Deploys a load balancer in front of the nodes. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Deploys a load balancer in front of the nodes. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Type of the Kubernetes Service that clients use. Only on target compose or kubernetes. Default: "LoadBalancer". Apply mode: hot. Since 0.1.0. */
+  /** Type of the Kubernetes Service that clients use. Only on target compose or kubernetes or hosts. Default: "LoadBalancer". Apply mode: hot. Since 0.1.0. */
   serviceType?: Input<"ClusterIP" | "NodePort" | "LoadBalancer">;
-  /** Container image of the load balancer. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "quorumkit/load-balancer:0.2.0". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the load balancer. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "quorumkit/load-balancer:0.2.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Load balancing strategy. `adaptive` spreads reads by measured latency, and sends them to the gateways if there are any. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
+  /** Load balancing strategy. `adaptive` spreads reads by measured latency, and sends them to the gateways if there are any. Only on target compose or kubernetes or hosts. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
   strategy?: Input<"least_connections" | "round_robin" | "ip_hash" | "consistent_hash" | "adaptive">;
-  /** Value that the `consistent_hash` strategy hashes: the request path, the client address or the credential. Only on target compose or kubernetes. Default: "path". Apply mode: hot. Since 0.1.0. */
+  /** Value that the `consistent_hash` strategy hashes: the request path, the client address or the credential. Only on target compose or kubernetes or hosts. Default: "path". Apply mode: hot. Since 0.1.0. */
   hashKey?: Input<"path" | "client" | "credential">;
-  /** Relative weight of each member when requests are spread across members and gateways. Only on target compose or kubernetes. Default: 1. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
+  /** Relative weight of each member when requests are spread across members and gateways. Only on target compose or kubernetes or hosts. Default: 1. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
   memberWeight?: Input<number>;
-  /** Relative weight of each gateway when requests are spread across members and gateways. Only on target compose or kubernetes. Default: 1. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
+  /** Relative weight of each gateway when requests are spread across members and gateways. Only on target compose or kubernetes or hosts. Default: 1. Range: 1 to 100. Apply mode: hot. Since 0.1.0. */
   gatewayWeight?: Input<number>;
-  /** Host name that clients use. If unset, any host name is accepted. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Host name that clients use. If unset, any host name is accepted. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   serverName?: Input<string>;
-  /** Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit. Only on target compose or kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit. Only on target compose or kubernetes or hosts. Default: []. Apply mode: hot. Since 0.1.0. */
   trustedProxies?: Input<Input<string>[]>;
-  /** HTTP port of the load balancer. Only on target compose or kubernetes. Default: 80. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** HTTP port of the load balancer. Only on target compose or kubernetes or hosts. Default: 80. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   httpPort?: Input<number>;
-  /** HTTPS port of the load balancer. Only on target compose or kubernetes. Default: 443. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** HTTPS port of the load balancer. Only on target compose or kubernetes or hosts. Default: 443. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   httpsPort?: Input<number>;
-  /** Offers HTTP/2 to clients that use TLS. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Offers HTTP/2 to clients that use TLS. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   http2?: Input<boolean>;
-  /** Maximum size of a request body (nginx client_max_body_size). Only on target compose or kubernetes. Default: "100Mi". Range: 1Ki to 1Ti. Apply mode: hot. Since 0.1.0. */
+  /** Maximum size of a request body (nginx client_max_body_size). Only on target compose or kubernetes or hosts. Default: "100Mi". Range: 1Ki to 1Ti. Apply mode: hot. Since 0.1.0. */
   maxBodySize?: Input<string>;
-  /** Reads the entire request before forwarding it to a node. Streamed responses are never buffered. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Reads the entire request before forwarding it to a node. Streamed responses are never buffered. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   requestBuffering?: Input<boolean>;
-  /** Adds the response headers X-Frame-Options: DENY and X-Content-Type-Options: nosniff. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Adds the response headers X-Frame-Options: DENY and X-Content-Type-Options: nosniff. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   securityHeaders?: Input<boolean>;
   healthCheck?: Input<LoadBalancerHealthCheckArgs>;
   adaptive?: Input<LoadBalancerAdaptiveArgs>;
@@ -1929,7 +2002,7 @@ export interface LoadBalancerArgs {
   rateLimits?: Input<LoadBalancerRateLimitsArgs>;
   connections?: Input<LoadBalancerConnectionsArgs>;
   tls?: Input<LoadBalancerTlsArgs>;
-  /** Redirects HTTP to HTTPS if TLS is enabled. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Redirects HTTP to HTTPS if TLS is enabled. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   redirectHttp?: Input<boolean>;
   cache?: Input<LoadBalancerCacheArgs>;
   access?: Input<LoadBalancerAccessArgs>;
@@ -1938,51 +2011,51 @@ export interface LoadBalancerArgs {
 
 /** Health checks that decide which nodes receive requests. The load balancer's own /health is forwarded to a node, so it does not always return 200. */
 export interface LoadBalancerHealthCheckArgs {
-  /** How often the load balancer checks whether each node is ready and whether it is the leader. Only on target compose or kubernetes. Default: "500ms". Range: 50ms to 10m. Apply mode: hot. Since 0.1.0. */
+  /** How often the load balancer checks whether each node is ready and whether it is the leader. Only on target compose or kubernetes or hosts. Default: "500ms". Range: 50ms to 10m. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;
-  /** Timeout of one health check. Only on target compose or kubernetes. Default: "500ms". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Timeout of one health check. Only on target compose or kubernetes or hosts. Default: "500ms". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   timeout?: Input<string>;
-  /** Consecutive failures after which a node stops receiving requests (nginx max_fails). Only on target compose or kubernetes. Default: 3. Range: 1 to 100. Unit: failures. Apply mode: hot. Since 0.1.0. */
+  /** Consecutive failures after which a node stops receiving requests (nginx max_fails). Only on target compose or kubernetes or hosts. Default: 3. Range: 1 to 100. Unit: failures. Apply mode: hot. Since 0.1.0. */
   failureThreshold?: Input<number>;
-  /** Consecutive successful checks after which a node receives requests again. Only on target compose or kubernetes. Default: 2. Range: 1 to 100. Unit: successes. Apply mode: hot. Since 0.1.0. */
+  /** Consecutive successful checks after which a node receives requests again. Only on target compose or kubernetes or hosts. Default: 2. Range: 1 to 100. Unit: successes. Apply mode: hot. Since 0.1.0. */
   recoveryThreshold?: Input<number>;
-  /** Period in which failures are counted, and for which a failed node is skipped (nginx fail_timeout). Only on target compose or kubernetes. Default: "30s". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
+  /** Period in which failures are counted, and for which a failed node is skipped (nginx fail_timeout). Only on target compose or kubernetes or hosts. Default: "30s". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
   failTimeout?: Input<string>;
-  /** Writes health checks to the access log. Only on target compose or kubernetes. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Writes health checks to the access log. Only on target compose or kubernetes or hosts. Default: false. Apply mode: hot. Since 0.1.0. */
   logRequests?: Input<boolean>;
 }
 
 /** Settings of the `adaptive` strategy, which measures the latency of reads and searches on each node. */
 export interface LoadBalancerAdaptiveArgs {
-  /** Strategy for reads unless all nodes are slow. `latency_aware` is `least_connections` with a lower weight for slower and failing nodes. Only on target compose or kubernetes. Default: "latency_aware". Apply mode: hot. Since 0.1.0. */
+  /** Strategy for reads unless all nodes are slow. `latency_aware` is `least_connections` with a lower weight for slower and failing nodes. Only on target compose or kubernetes or hosts. Default: "latency_aware". Apply mode: hot. Since 0.1.0. */
   primary?: Input<"latency_aware" | "least_connections" | "round_robin">;
-  /** Strategy for reads while all nodes that serve them are slow. It uses the configured weights. Only on target compose or kubernetes. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
+  /** Strategy for reads while all nodes that serve them are slow. It uses the configured weights. Only on target compose or kubernetes or hosts. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
   fallback?: Input<"least_connections" | "round_robin">;
-  /** The p95 latency above which a node is slow. Latency differences below half of it do not change weights. Only on target compose or kubernetes. Default: "100ms". Range: 1ms to 1m. Apply mode: hot. Since 0.1.0. */
+  /** The p95 latency above which a node is slow. Latency differences below half of it do not change weights. Only on target compose or kubernetes or hosts. Default: "100ms". Range: 1ms to 1m. Apply mode: hot. Since 0.1.0. */
   switchThreshold?: Input<string>;
-  /** How often the latency is evaluated. It is the minimum time between two nginx reloads for new weights. Only on target compose or kubernetes. Default: "1m". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
+  /** How often the latency is evaluated. It is the minimum time between two nginx reloads for new weights. Only on target compose or kubernetes or hosts. Default: "1m". Range: 1s to 1h. Apply mode: hot. Since 0.1.0. */
   interval?: Input<string>;
 }
 
 /** Timeouts for requests from the load balancer to a node. */
 export interface LoadBalancerTimeoutsArgs {
-  /** Timeout for connecting to a node. Only on target compose or kubernetes. Default: "5s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Timeout for connecting to a node. Only on target compose or kubernetes or hosts. Default: "5s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   connect?: Input<string>;
-  /** Timeout between two writes while a request is sent to a node. Only on target compose or kubernetes. Default: "60s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Timeout between two writes while a request is sent to a node. Only on target compose or kubernetes or hosts. Default: "60s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   send?: Input<string>;
-  /** Timeout between two reads of a node's response. Only on target compose or kubernetes. Default: "60s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Timeout between two reads of a node's response. Only on target compose or kubernetes or hosts. Default: "60s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   read?: Input<string>;
-  /** Send and read timeout for search requests. Only on target compose or kubernetes. Default: "30s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Send and read timeout for search requests. Only on target compose or kubernetes or hosts. Default: "30s". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   search?: Input<string>;
-  /** Send and read timeout for inference requests, artifact uploads and vector ingestion. It must allow for loading a model. Only on target compose or kubernetes. Default: "10m". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
+  /** Send and read timeout for inference requests, artifact uploads and vector ingestion. It must allow for loading a model. Only on target compose or kubernetes or hosts. Default: "10m". Range: 100ms to 24h. Apply mode: hot. Since 0.1.0. */
   inference?: Input<string>;
 }
 
 /** Rate limits per client address and per credential. */
 export interface LoadBalancerRateLimitsArgs {
-  /** Enables the load balancer's rate limits. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Enables the load balancer's rate limits. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Shared memory for tracking client addresses. 1 MiB holds about 16,000 addresses. Only on target compose or kubernetes. Default: "10Mi". Range: 1Mi to 1Gi. Apply mode: hot. Since 0.1.0. */
+  /** Shared memory for tracking client addresses. 1 MiB holds about 16,000 addresses. Only on target compose or kubernetes or hosts. Default: "10Mi". Range: 1Mi to 1Gi. Apply mode: hot. Since 0.1.0. */
   zoneSize?: Input<string>;
   api?: Input<LoadBalancerRateLimitsApiArgs>;
   search?: Input<LoadBalancerRateLimitsSearchArgs>;
@@ -1991,91 +2064,91 @@ export interface LoadBalancerRateLimitsArgs {
 
 /** Rate limit for one client. Excess requests get status 429. */
 export interface LoadBalancerRateLimitsApiArgs {
-  /** Sustained request rate allowed for one client. Only on target compose or kubernetes. Default: 100. Range: 1 to 1000000. Unit: requests per second. Apply mode: hot. Since 0.1.0. */
+  /** Sustained request rate allowed for one client. Only on target compose or kubernetes or hosts. Default: 100. Range: 1 to 1000000. Unit: requests per second. Apply mode: hot. Since 0.1.0. */
   requestsPerSecond?: Input<number>;
-  /** Number of requests that a client may send in a burst above the sustained rate. Only on target compose or kubernetes. Default: 50. Range: 0 to 1000000. Unit: requests. Apply mode: hot. Since 0.1.0. */
+  /** Number of requests that a client may send in a burst above the sustained rate. Only on target compose or kubernetes or hosts. Default: 50. Range: 0 to 1000000. Unit: requests. Apply mode: hot. Since 0.1.0. */
   burst?: Input<number>;
 }
 
 /** Rate limit for one client. Excess requests get status 429. */
 export interface LoadBalancerRateLimitsSearchArgs {
-  /** Sustained request rate allowed for one client. Only on target compose or kubernetes. Default: 50. Range: 1 to 1000000. Unit: requests per second. Apply mode: hot. Since 0.1.0. */
+  /** Sustained request rate allowed for one client. Only on target compose or kubernetes or hosts. Default: 50. Range: 1 to 1000000. Unit: requests per second. Apply mode: hot. Since 0.1.0. */
   requestsPerSecond?: Input<number>;
-  /** Number of requests that a client may send in a burst above the sustained rate. Only on target compose or kubernetes. Default: 20. Range: 0 to 1000000. Unit: requests. Apply mode: hot. Since 0.1.0. */
+  /** Number of requests that a client may send in a burst above the sustained rate. Only on target compose or kubernetes or hosts. Default: 20. Range: 0 to 1000000. Unit: requests. Apply mode: hot. Since 0.1.0. */
   burst?: Input<number>;
 }
 
 /** Rate limit for one client. Excess requests get status 429. */
 export interface LoadBalancerRateLimitsCredentialArgs {
-  /** Sustained request rate allowed for one client. Only on target compose or kubernetes. Default: 1000. Range: 1 to 1000000. Unit: requests per second. Apply mode: hot. Since 0.1.0. */
+  /** Sustained request rate allowed for one client. Only on target compose or kubernetes or hosts. Default: 1000. Range: 1 to 1000000. Unit: requests per second. Apply mode: hot. Since 0.1.0. */
   requestsPerSecond?: Input<number>;
-  /** Number of requests that a client may send in a burst above the sustained rate. Only on target compose or kubernetes. Default: 2000. Range: 0 to 1000000. Unit: requests. Apply mode: hot. Since 0.1.0. */
+  /** Number of requests that a client may send in a burst above the sustained rate. Only on target compose or kubernetes or hosts. Default: 2000. Range: 0 to 1000000. Unit: requests. Apply mode: hot. Since 0.1.0. */
   burst?: Input<number>;
 }
 
 /** Connection limits of the load balancer. */
 export interface LoadBalancerConnectionsArgs {
-  /** Number of connections per worker process for short requests. nginx's worker_connections also allows for long_polls, streams and transfers. Only on target compose or kubernetes. Default: 1024. Range: 64 to 1000000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Number of connections per worker process for short requests. nginx's worker_connections also allows for long_polls, streams and transfers. Only on target compose or kubernetes or hosts. Default: 1024. Range: 64 to 1000000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perWorker?: Input<number>;
-  /** Number of idle keep-alive connections to the nodes. Only on target compose or kubernetes. Default: 64. Range: 0 to 10000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Number of idle keep-alive connections to the nodes. Only on target compose or kubernetes or hosts. Default: 64. Range: 0 to 10000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   keepAlive?: Input<number>;
-  /** Maximum number of concurrent requests per client address. It applies separately to short requests, long polls, streams, uploads and admin requests. 0 means no limit. Only on target compose or kubernetes. Default: 256. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of concurrent requests per client address. It applies separately to short requests, long polls, streams, uploads and admin requests. 0 means no limit. Only on target compose or kubernetes or hosts. Default: 256. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perClient?: Input<number>;
-  /** Maximum number of connections to one node. It applies separately to short reads, short writes, uploads, admin requests and requests that are retried after another node failed. If all nodes are at the limit, requests get status 503. 0 means no limit. Only on target compose or kubernetes. Default: 200. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
+  /** Maximum number of connections to one node. It applies separately to short reads, short writes, uploads, admin requests and requests that are retried after another node failed. If all nodes are at the limit, requests get status 503. 0 means no limit. Only on target compose or kubernetes or hosts. Default: 200. Range: 0 to 100000. Unit: connections. Apply mode: hot. Since 0.1.0. */
   perNode?: Input<number>;
-  /** Maximum number of concurrent task claims on one load balancer. Excess requests get status 429. Only on target compose or kubernetes. Default: 6000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
+  /** Maximum number of concurrent task claims on one load balancer. Excess requests get status 429. Only on target compose or kubernetes or hosts. Default: 6000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
   longPolls?: Input<number>;
-  /** Maximum number of concurrent watches and model requests on one load balancer. Excess requests get status 429. Only on target compose or kubernetes. Default: 2000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
+  /** Maximum number of concurrent watches and model requests on one load balancer. Excess requests get status 429. Only on target compose or kubernetes or hosts. Default: 2000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
   streams?: Input<number>;
-  /** Maximum number of concurrent uploads, downloads and document batches on one load balancer. Excess requests get status 429. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
+  /** Maximum number of concurrent uploads, downloads and document batches on one load balancer. Excess requests get status 429. Only on target compose or kubernetes or hosts. Default: 3000. Range: 1 to 65535. Unit: requests. Apply mode: rolling. Since 0.1.0. */
   transfers?: Input<number>;
 }
 
 /** HTTPS for clients, with the ciphers in security.tls. */
 export interface LoadBalancerTlsArgs {
-  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose or kubernetes. Default: false. Apply mode: rolling. Since 0.1.0. */
+  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose or kubernetes or hosts. Default: false. Apply mode: rolling. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Path of the PEM certificate, including any intermediate certificates. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
+  /** Path of the PEM certificate, including any intermediate certificates. Only on target compose or kubernetes or hosts. Apply mode: rolling. Since 0.1.0. */
   certFile?: Input<string>;
-  /** Path of the certificate's PEM private key. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
+  /** Path of the certificate's PEM private key. Only on target compose or kubernetes or hosts. Apply mode: rolling. Since 0.1.0. */
   keyFile?: Input<string>;
-  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
+  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Only on target compose or kubernetes or hosts. Apply mode: rolling. Since 0.1.0. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Only on target compose or kubernetes. Default: false. Apply mode: rolling. Since 0.1.0. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Only on target compose or kubernetes or hosts. Default: false. Apply mode: rolling. Since 0.1.0. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Only on target compose or kubernetes. Default: "TLSv1.2". Apply mode: rolling. Since 0.1.0. */
+  /** Minimum TLS protocol version. Only on target compose or kubernetes or hosts. Default: "TLSv1.2". Apply mode: rolling. Since 0.1.0. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
 /** Caches search responses. The cache key includes the path, the body and the credential, so clients never get each other's responses. */
 export interface LoadBalancerCacheArgs {
-  /** Enables the search cache. Writes do not invalidate it, so a response can be stale for up to ttl. Only on target compose or kubernetes. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Enables the search cache. Writes do not invalidate it, so a response can be stale for up to ttl. Only on target compose or kubernetes or hosts. Default: false. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Directory of the search cache. Only on target compose or kubernetes. Default: "/var/cache/nginx". Apply mode: hot. Since 0.1.0. */
+  /** Directory of the search cache. Only on target compose or kubernetes or hosts. Default: "/var/cache/nginx". Apply mode: hot. Since 0.1.0. */
   path?: Input<string>;
-  /** How long a cached search response is served. Only on target compose or kubernetes. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** How long a cached search response is served. Only on target compose or kubernetes or hosts. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
   ttl?: Input<string>;
-  /** Maximum size of the search cache on disk. Only on target compose or kubernetes. Default: "1Gi". Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
+  /** Maximum size of the search cache on disk. Only on target compose or kubernetes or hosts. Default: "1Gi". Range: 1Mi to 1Ti. Apply mode: hot. Since 0.1.0. */
   maxSize?: Input<string>;
-  /** Time after which a cached response that has not been requested is evicted. Only on target compose or kubernetes. Default: "60m". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
+  /** Time after which a cached response that has not been requested is evicted. Only on target compose or kubernetes or hosts. Default: "60m". Range: 1s to 30d. Apply mode: hot. Since 0.1.0. */
   inactive?: Input<string>;
-  /** Shared memory for cache keys. Only on target compose or kubernetes. Default: "10Mi". Range: 1Mi to 1Gi. Apply mode: hot. Since 0.1.0. */
+  /** Shared memory for cache keys. Only on target compose or kubernetes or hosts. Default: "10Mi". Range: 1Mi to 1Gi. Apply mode: hot. Since 0.1.0. */
   zoneSize?: Input<string>;
 }
 
 /** Restricts access to admin paths and metrics through the load balancer. */
 export interface LoadBalancerAccessArgs {
-  /** Networks that may reach admin paths. If empty, all networks may. A credential is always required. Only on target compose or kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Networks that may reach admin paths. If empty, all networks may. A credential is always required. Only on target compose or kubernetes or hosts. Default: []. Apply mode: hot. Since 0.1.0. */
   adminNetworks?: Input<Input<string>[]>;
-  /** Path of an htpasswd file. If set, admin paths require basic authentication in addition to the node's credential. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Path of an htpasswd file. If set, admin paths require basic authentication in addition to the node's credential. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   adminPasswordFile?: Input<string>;
-  /** Networks that may read /metrics. If empty, the load balancer does not serve /metrics. Only on target compose or kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Networks that may read /metrics. If empty, the load balancer does not serve /metrics. Only on target compose or kubernetes or hosts. Default: []. Apply mode: hot. Since 0.1.0. */
   metricsNetworks?: Input<Input<string>[]>;
 }
 
 /** How Route 53 selects a region for regions.dns.read_host. The global stack applies these options. */
 export interface LoadBalancerGeographicArgs {
-  /** Routes regions.dns.read_host by each region's location and capacity (geoproximity records) instead of by latency. Each region that stores data must have a location. Only on target compose or kubernetes. Default: false. Apply mode: hot. Since 0.1.0. */
+  /** Routes regions.dns.read_host by each region's location and capacity (geoproximity records) instead of by latency. Each region that stores data must have a location. Only on target compose or kubernetes or hosts. Default: false. Apply mode: hot. Since 0.1.0. */
   enabled?: Input<boolean>;
   /** @deprecated Retired, and has no effect: a DNS name is routed either by latency or by distance. Replacement: regions.dns.read_host, which is routed by latency unless load_balancer.geographic.enabled is set. */
   latencyOptimization?: Input<boolean>;
@@ -2083,13 +2156,13 @@ export interface LoadBalancerGeographicArgs {
   primary?: Input<"closest_region" | "least_loaded_region">;
   /** @deprecated Retired, and has no effect: DNS cannot see the load of a region, so it always selects the closest healthy one. Replacement: regions.list[].capacity.requests. */
   fallback?: Input<"closest_region" | "least_loaded_region">;
-  /** Creates geoproximity records only for the regions in which artifacts.placement allows every repository. The other regions reject reads of some repositories with 403. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Creates geoproximity records only for the regions in which artifacts.placement allows every repository. The other regions reject reads of some repositories with 403. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   dataLocality?: Input<boolean>;
   /** @deprecated Retired, and has no effect: DNS cannot determine a client's jurisdiction, and the data residency checks cannot be disabled. Replacement: regions.jurisdiction. */
   complianceAware?: Input<boolean>;
 }
 
-/** The monitoring services: Prometheus, Alertmanager, Grafana and exporters. Only on target compose or kubernetes. */
+/** The monitoring services: Prometheus, Alertmanager, Grafana and exporters. Only on target compose or kubernetes or hosts. */
 export interface ObservabilityArgs {
   prometheus?: Input<ObservabilityPrometheusArgs>;
   alerts?: Input<ObservabilityAlertsArgs>;
@@ -2101,11 +2174,11 @@ export interface ObservabilityArgs {
 
 /** The bundled Prometheus. See also monitoring.scrape_interval and monitoring.metrics_retention. */
 export interface ObservabilityPrometheusArgs {
-  /** Deploys Prometheus with the cluster. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Deploys Prometheus with the cluster. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/prometheus:v3.13.5". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "prom/prometheus:v3.13.5". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 9090. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes or hosts. Default: 9090. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
 }
 
@@ -2113,146 +2186,146 @@ export interface ObservabilityPrometheusArgs {
 export interface ObservabilityAlertsArgs {
   thresholds?: Input<ObservabilityAlertsThresholdsArgs>;
   objectives?: Input<ObservabilityAlertsObjectivesArgs>;
-  /** Custom alert rules. They are validated in the preview, and routed like the built-in alerts. Only on target compose or kubernetes. Default: []. Apply mode: hot. Must not be an Output on: kubernetes. Since 0.1.0. */
+  /** Custom alert rules. They are validated in the preview, and routed like the built-in alerts. Only on target compose or kubernetes or hosts. Default: []. Apply mode: hot. Must not be an Output on: kubernetes. Since 0.1.0. */
   rules?: Input<Input<ObservabilityAlertsRulesItemArgs>[]>;
-  /** URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in dashboards append the name of the alert and .md to it. Defaults to the runbooks in quorumkit's repository. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in dashboards append the name of the alert and .md to it. Defaults to the runbooks in quorumkit's repository. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   runbookBaseUrl?: Input<string>;
 }
 
 /** Thresholds at which alerts fire. */
 export interface ObservabilityAlertsThresholdsArgs {
-  /** Alert threshold for the p95 request latency. Only on target compose or kubernetes. Default: "5s". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the p95 request latency. Only on target compose or kubernetes or hosts. Default: "5s". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   requestLatency?: Input<string>;
-  /** Alert threshold for the p95 search latency. Only on target compose or kubernetes. Default: "500ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the p95 search latency. Only on target compose or kubernetes or hosts. Default: "500ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   searchLatency?: Input<string>;
-  /** Alert threshold for the p95 time that a task waits to be claimed. Only on target compose or kubernetes. Default: "1m". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the p95 time that a task waits to be claimed. Only on target compose or kubernetes or hosts. Default: "1m". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   queueWait?: Input<string>;
-  /** Alert threshold for the p99 latency of etcd's WAL fsync. Only on target compose or kubernetes. Default: "10ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the p99 latency of etcd's WAL fsync. Only on target compose or kubernetes or hosts. Default: "10ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   fsync?: Input<string>;
-  /** Alert threshold for the p99 latency of etcd's backend commits. Only on target compose or kubernetes. Default: "25ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the p99 latency of etcd's backend commits. Only on target compose or kubernetes or hosts. Default: "25ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   commit?: Input<string>;
-  /** Alert threshold for the clock skew between two nodes. Only on target compose or kubernetes. Default: "500ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the clock skew between two nodes. Only on target compose or kubernetes or hosts. Default: "500ms". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   clockSkew?: Input<string>;
-  /** Alert threshold for the used fraction of the data disk, and with Compose also of the host's disks. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the used fraction of the data disk, and with Compose also of the host's disks. Only on target compose or kubernetes or hosts. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   diskUsage?: Input<number>;
-  /** Alert threshold for the used fraction of a node's memory limit, and with Compose also of the host's memory. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the used fraction of a node's memory limit, and with Compose also of the host's memory. Only on target compose or kubernetes or hosts. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   memoryUsage?: Input<number>;
-  /** Alert threshold for the CPU utilization of a host, as a fraction. Only Compose has this alert. Only on target compose or kubernetes. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the CPU utilization of a host, as a fraction. Only Compose has this alert. Only on target compose or kubernetes or hosts. Default: 0.9. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   cpuUsage?: Input<number>;
-  /** Alert threshold for the used fraction of the store's quota. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Alert threshold for the used fraction of the store's quota. Only on target compose or kubernetes or hosts. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   quotaUsage?: Input<number>;
-  /** Success rate of self-healing attempts below which an alert fires. Only on target compose or kubernetes. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
+  /** Success rate of self-healing attempts below which an alert fires. Only on target compose or kubernetes or hosts. Default: 0.8. Range: 0.01 to 1.0. Apply mode: hot. Since 0.1.0. */
   healingSuccess?: Input<number>;
-  /** Remaining certificate lifetime at which an alert fires. The alert becomes critical at a third of this value. Only on target compose or kubernetes. Default: "21d". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Remaining certificate lifetime at which an alert fires. The alert becomes critical at a third of this value. Only on target compose or kubernetes or hosts. Default: "21d". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   certificateExpiry?: Input<string>;
-  /** Age of the latest backup at which an alert fires. The default allows a daily backup to take two hours. Only on target compose or kubernetes. Default: "26h". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Age of the latest backup at which an alert fires. The default allows a daily backup to take two hours. Only on target compose or kubernetes or hosts. Default: "26h". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   backupAge?: Input<string>;
-  /** Time since a backup was last verified by a restore, after which an alert fires. Only on target compose or kubernetes. Default: "8d". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
+  /** Time since a backup was last verified by a restore, after which an alert fires. Only on target compose or kubernetes or hosts. Default: "8d". Range: 1ms to 365d. Apply mode: hot. Since 0.1.0. */
   verificationAge?: Input<string>;
-  /** Number of leader changes in one hour at which the leadership counts as flapping. Only on target compose or kubernetes. Default: 3. Range: 1 to 1000. Unit: changes. Apply mode: hot. Since 0.1.0. */
+  /** Number of leader changes in one hour at which the leadership counts as flapping. Only on target compose or kubernetes or hosts. Default: 3. Range: 1 to 1000. Unit: changes. Apply mode: hot. Since 0.1.0. */
   leaderChanges?: Input<number>;
 }
 
 /** Service level objectives (SLOs). Multi-window burn rate alerts fire if the error budget is consumed too fast. */
 export interface ObservabilityAlertsObjectivesArgs {
-  /** Availability SLO: the fraction of requests over 30 days that must not fail with a 5xx status. Only on target compose or kubernetes. Default: 0.999. Range: 0.5 to 0.99999. Apply mode: hot. Since 0.1.0. */
+  /** Availability SLO: the fraction of requests over 30 days that must not fail with a 5xx status. Only on target compose or kubernetes or hosts. Default: 0.999. Range: 0.5 to 0.99999. Apply mode: hot. Since 0.1.0. */
   availability?: Input<number>;
-  /** Latency within which a request meets the latency SLO. It is rounded to a bucket boundary of the histogram. Only on target compose or kubernetes. Default: "250ms". Range: 1ms to 10s. Apply mode: hot. Since 0.1.0. */
+  /** Latency within which a request meets the latency SLO. It is rounded to a bucket boundary of the histogram. Only on target compose or kubernetes or hosts. Default: "250ms". Range: 1ms to 10s. Apply mode: hot. Since 0.1.0. */
   latency?: Input<string>;
-  /** Latency SLO: the fraction of requests over 30 days that must complete within objectives.latency. Only on target compose or kubernetes. Default: 0.99. Range: 0.5 to 0.99999. Apply mode: hot. Since 0.1.0. */
+  /** Latency SLO: the fraction of requests over 30 days that must complete within objectives.latency. Only on target compose or kubernetes or hosts. Default: 0.99. Range: 0.5 to 0.99999. Apply mode: hot. Since 0.1.0. */
   fast?: Input<number>;
 }
 
 /** A Prometheus alerting rule that is loaded with the built-in rules. */
 export interface ObservabilityAlertsRulesItemArgs {
-  /** Name of the alert. It must differ from the names of the built-in alerts. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Name of the alert. It must differ from the names of the built-in alerts. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   alert: Input<string>;
-  /** PromQL expression. The alert is active for each series that it returns. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** PromQL expression. The alert is active for each series that it returns. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   expr: Input<string>;
-  /** How long the alert must be active before it fires. If unset, it fires immediately. Only on target compose or kubernetes. Range: 0s to 365d. Apply mode: hot. Since 0.1.0. */
+  /** How long the alert must be active before it fires. If unset, it fires immediately. Only on target compose or kubernetes or hosts. Range: 0s to 365d. Apply mode: hot. Since 0.1.0. */
   for?: Input<string>;
-  /** How long the alert keeps firing after the expression has stopped returning its series. Only on target compose or kubernetes. Range: 0s to 365d. Apply mode: hot. Since 0.1.0. */
+  /** How long the alert keeps firing after the expression has stopped returning its series. Only on target compose or kubernetes or hosts. Range: 0s to 365d. Apply mode: hot. Since 0.1.0. */
   keepFiringFor?: Input<string>;
-  /** The `severity` label, which selects the receivers. Only on target compose or kubernetes. Default: "warning". Apply mode: hot. Since 0.1.0. */
+  /** The `severity` label, which selects the receivers. Only on target compose or kubernetes or hosts. Default: "warning". Apply mode: hot. Since 0.1.0. */
   severity?: Input<"critical" | "warning" | "info">;
-  /** Labels in addition to `severity`, `system` and `cluster`. Values may contain Prometheus templates. Only on target compose or kubernetes. Default: {}. Apply mode: hot. Since 0.1.0. */
+  /** Labels in addition to `severity`, `system` and `cluster`. Values may contain Prometheus templates. Only on target compose or kubernetes or hosts. Default: {}. Apply mode: hot. Since 0.1.0. */
   labels?: Input<Record<string, Input<string>>>;
-  /** Annotations of the alert. Slack and PagerDuty show `summary` and `description`. Values may contain Prometheus templates. Only on target compose or kubernetes. Default: {}. Apply mode: hot. Since 0.1.0. */
+  /** Annotations of the alert. Slack and PagerDuty show `summary` and `description`. Values may contain Prometheus templates. Only on target compose or kubernetes or hosts. Default: {}. Apply mode: hot. Since 0.1.0. */
   annotations?: Input<Record<string, Input<string>>>;
-  /** Sets the `runbook_url` annotation, to which notifications link. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Sets the `runbook_url` annotation, to which notifications link. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   runbookUrl?: Input<string>;
 }
 
 /** The bundled Alertmanager, which groups alerts and sends notifications. */
 export interface ObservabilityAlertmanagerArgs {
-  /** Deploys Alertmanager if Prometheus and alerting are enabled. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Deploys Alertmanager if Prometheus and alerting are enabled. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of Alertmanager. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/alertmanager:v0.35.0". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of Alertmanager. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "prom/alertmanager:v0.35.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 9093. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes or hosts. Default: 9093. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
-  /** Labels by which alerts are grouped into one notification, in addition to their severity. Only on target compose or kubernetes. Default: ["cluster","alertname"]. Apply mode: hot. Since 0.1.0. */
+  /** Labels by which alerts are grouped into one notification, in addition to their severity. Only on target compose or kubernetes or hosts. Default: ["cluster","alertname"]. Apply mode: hot. Since 0.1.0. */
   groupBy?: Input<Input<string>[]>;
-  /** How long to wait before the first notification for a new group, so that related alerts are sent together. Only on target compose or kubernetes. Default: "30s". Range: 0s to 1h. Apply mode: hot. Since 0.1.0. */
+  /** How long to wait before the first notification for a new group, so that related alerts are sent together. Only on target compose or kubernetes or hosts. Default: "30s". Range: 0s to 1h. Apply mode: hot. Since 0.1.0. */
   groupWait?: Input<string>;
-  /** How long to wait before notifying about changes to a group of alerts. Only on target compose or kubernetes. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
+  /** How long to wait before notifying about changes to a group of alerts. Only on target compose or kubernetes or hosts. Default: "5m". Range: 1s to 24h. Apply mode: hot. Since 0.1.0. */
   groupInterval?: Input<string>;
-  /** How long to wait before repeating the notification for alerts that are still firing. Only on target compose or kubernetes. Default: "4h". Range: 1m to 30d. Apply mode: hot. Since 0.1.0. */
+  /** How long to wait before repeating the notification for alerts that are still firing. Only on target compose or kubernetes or hosts. Default: "4h". Range: 1m to 30d. Apply mode: hot. Since 0.1.0. */
   repeatInterval?: Input<string>;
-  /** Enables inhibition rules: a critical alert suppresses related warnings, and a lost quorum suppresses the alerts of the cluster's nodes. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Enables inhibition rules: a critical alert suppresses related warnings, and a lost quorum suppresses the alerts of the cluster's nodes. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   inhibition?: Input<boolean>;
-  /** Destinations for alert notifications. If empty, alerts are visible only in Alertmanager. Only on target compose or kubernetes. Default: []. Apply mode: hot. Since 0.1.0. */
+  /** Destinations for alert notifications. If empty, alerts are visible only in Alertmanager. Only on target compose or kubernetes or hosts. Default: []. Apply mode: hot. Since 0.1.0. */
   receivers?: Input<Input<ObservabilityAlertmanagerReceiversItemArgs>[]>;
-  /** URL of a dead man's switch. Alertmanager calls it continually, and the service behind it must alert you if the calls stop. Only on target compose or kubernetes. Apply mode: hot. Secret. Since 0.1.0. */
+  /** URL of a dead man's switch. Alertmanager calls it continually, and the service behind it must alert you if the calls stop. Only on target compose or kubernetes or hosts. Apply mode: hot. Secret. Since 0.1.0. */
   watchdogUrl?: Input<string>;
 }
 
 /** A destination for alert notifications. It receives the alerts of the severities that it lists. */
 export interface ObservabilityAlertmanagerReceiversItemArgs {
-  /** Name of the receiver. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Name of the receiver. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   name: Input<string>;
-  /** Severities of the alerts that are sent to this receiver. Only on target compose or kubernetes. Default: ["critical","warning"]. Apply mode: hot. Since 0.1.0. */
+  /** Severities of the alerts that are sent to this receiver. Only on target compose or kubernetes or hosts. Default: ["critical","warning"]. Apply mode: hot. Since 0.1.0. */
   severities?: Input<Input<"critical" | "warning" | "info">[]>;
-  /** Type of the receiver. `webhook` and `slack` require url, and `pagerduty` requires key. Only on target compose or kubernetes. Default: "webhook". Apply mode: hot. Since 0.1.0. */
+  /** Type of the receiver. `webhook` and `slack` require url, and `pagerduty` requires key. Only on target compose or kubernetes or hosts. Default: "webhook". Apply mode: hot. Since 0.1.0. */
   type?: Input<"webhook" | "slack" | "pagerduty">;
-  /** Webhook URL that notifications are posted to. Anyone who knows the URL can post to it. Only on target compose or kubernetes. Apply mode: hot. Secret. Since 0.1.0. */
+  /** Webhook URL that notifications are posted to. Anyone who knows the URL can post to it. Only on target compose or kubernetes or hosts. Apply mode: hot. Secret. Since 0.1.0. */
   url?: Input<string>;
-  /** PagerDuty routing key. Only on target compose or kubernetes. Apply mode: hot. Secret. Since 0.1.0. */
+  /** PagerDuty routing key. Only on target compose or kubernetes or hosts. Apply mode: hot. Secret. Since 0.1.0. */
   key?: Input<string>;
-  /** Slack channel. Defaults to the channel of the webhook URL. Only on target compose or kubernetes. Apply mode: hot. Since 0.1.0. */
+  /** Slack channel. Defaults to the channel of the webhook URL. Only on target compose or kubernetes or hosts. Apply mode: hot. Since 0.1.0. */
   channel?: Input<string>;
-  /** Also sends a notification when an alert is resolved. Only on target compose or kubernetes. Default: true. Apply mode: hot. Since 0.1.0. */
+  /** Also sends a notification when an alert is resolved. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Since 0.1.0. */
   sendResolved?: Input<boolean>;
 }
 
 /** The bundled Grafana, with dashboards that query the bundled Prometheus. */
 export interface ObservabilityGrafanaArgs {
-  /** Deploys Grafana if Prometheus is enabled. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes. Since 0.1.0. */
+  /** Deploys Grafana if Prometheus is enabled. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of Grafana. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "grafana/grafana:12.4.9". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of Grafana. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "grafana/grafana:12.4.9". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
-  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes. Default: 3000. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
+  /** Port on which the web UI is published: on the host with Compose, and on its Service on Kubernetes. Only on target compose or kubernetes or hosts. Default: 3000. Range: 1 to 65535. Apply mode: rolling. Since 0.1.0. */
   port?: Input<number>;
-  /** User name of the Grafana administrator. The account is created on the first start. Only on target compose or kubernetes. Default: "admin". Apply mode: rolling. Since 0.1.0. */
+  /** User name of the Grafana administrator. The account is created on the first start. Only on target compose or kubernetes or hosts. Default: "admin". Apply mode: rolling. Since 0.1.0. */
   adminUser?: Input<string>;
-  /** Password of the Grafana administrator. If unset, a random password is generated and exposed as a stack output. Only on target compose or kubernetes. Apply mode: rolling. Secret. Since 0.1.0. */
+  /** Password of the Grafana administrator. If unset, a random password is generated and exposed as a stack output. Only on target compose or kubernetes or hosts. Apply mode: rolling. Secret. Since 0.1.0. */
   adminPassword?: Input<string>;
-  /** Host name at which users open Grafana. It sets Grafana's root URL. Only on target compose or kubernetes. Apply mode: rolling. Since 0.1.0. */
+  /** Host name at which users open Grafana. It sets Grafana's root URL. Only on target compose or kubernetes or hosts. Apply mode: rolling. Since 0.1.0. */
   hostName?: Input<string>;
 }
 
-/** Exports host metrics. Only Compose deploys it. */
+/** Exports host metrics. Kubernetes does not deploy it. */
 export interface ObservabilityNodeExporterArgs {
-  /** Deploys the exporter. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
+  /** Deploys the exporter. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "prom/node-exporter:v1.13.1". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "prom/node-exporter:v1.13.1". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
 }
 
-/** Exports metrics of the load balancer's nginx. On Kubernetes the load balancer exports them itself, unless you set a different image. */
+/** Exports metrics of the load balancer's nginx. On hosts the load balancer exports them itself, and on Kubernetes too unless you set a different image. */
 export interface ObservabilityNginxExporterArgs {
-  /** Deploys the exporter. Only on target compose or kubernetes. Default: true. Apply mode: hot. Must not be an Output on: compose. Since 0.1.0. */
+  /** Deploys the exporter. Only on target compose or kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, hosts. Since 0.1.0. */
   enabled?: Input<boolean>;
-  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes. Default: "nginx/nginx-prometheus-exporter:1.5.3". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the exporter. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "nginx/nginx-prometheus-exporter:1.5.3". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
 }

@@ -67,7 +67,7 @@ export function clusterProblems({ gateways, consensus, target: { kind } }: Clust
     const message = `${path} must be ${want} if target.kind is ${kind}, got ${got}: ${because}`;
     problems.push({ severity: "error", path, message, got, want, rule: `${kind}-${rule}` });
   };
-  if (gateways > 0) {
+  if (gateways > 0 && kind !== "hosts") {
     const because = "this target does not support gateways";
     reject("has-members", "gateways", gateways, "0", because);
   }

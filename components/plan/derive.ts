@@ -23,6 +23,8 @@ export interface NodeIdentity {
 export interface NodePlacement extends ModelServerPlacement {
   /** Host name or address that peers connect to. Default: the node id. */
   address?: string;
+  /** Default: one of `placement.zones`. */
+  zone?: string | undefined;
   /** Offset added to every port if nodes share a host. Default: 0. */
   portShift?: number;
   /** Data directory as seen by the node. In a container, this is the volume's mount path. */
@@ -47,8 +49,10 @@ export interface NodePlacement extends ModelServerPlacement {
 export interface Placement {
   /** Bind address of all listeners. Containers listen on all interfaces and publish some ports. */
   listenAddress?: string;
-  /** Host name of the load balancer, which the nodes trust to report the client address. */
-  loadBalancer?: string | undefined;
+  /** Host names or networks of the load balancers, which the nodes trust to report the client address. */
+  loadBalancer?: string | readonly string[] | undefined;
+  /** The nodes, members first. Default: numbered, as many as the spec sets. */
+  nodes?: readonly NodeIdentity[];
   /**
    * Allowed Host header values for a node that binds all interfaces but is reachable only from this host. This prevents DNS
    * rebinding.
@@ -110,6 +114,7 @@ export function deriveNodeConfig(
       role: identity.role,
       ...(own.address === undefined ? {} : { address: own.address }),
       ...getTopology(spec, position),
+      ...(own.zone === undefined ? {} : { zone: own.zone }),
     },
     cluster: {
       name: placement.region?.cluster ?? spec.name,
@@ -132,7 +137,7 @@ export function deriveNodeConfig(
 
 function withProxiesAndHosts(config: NodeConfig, { loadBalancer, names }: Placement): NodeConfig {
   const { api, security } = config;
-  const trustedProxies = [...api.trustedProxies, ...(loadBalancer === undefined ? [] : [loadBalancer])];
+  const trustedProxies = [...api.trustedProxies, ...[loadBalancer ?? []].flat()];
   const allowedHosts =
     names === undefined || security.auth.enabled ? api.allowedHosts : [...api.allowedHosts, ...names];
   return { ...config, api: { ...api, trustedProxies, allowedHosts } };

@@ -54,7 +54,7 @@ export interface Plan {
 export function planCluster(spec: ClusterSpec, placement: Placement = {}): Plan {
   const members = Array.from({ length: spec.members }, (_, index) => createIdentity(spec.name, "member", index + 1));
   const gateways = Array.from({ length: spec.gateways }, (_, index) => createIdentity(spec.name, "gateway", index + 1));
-  const own = [...members, ...gateways];
+  const own = placement.nodes ?? [...members, ...gateways];
   const all = [...own, ...(placement.region?.elsewhere ?? [])];
   const derive = (from: ClusterSpec) => own.map((identity) => deriveNodeConfig(from, identity, all, placement));
   const nodes = deriveMinimalConfigs(spec, derive).map(planNode);

@@ -71,9 +71,9 @@ function containerProblems({ name, members, target }: ClusterSpec, sidecar: Side
 function retentionProblems(spec: ClusterSpec, owner: { kind: string }): Problem[] {
   const { target } = spec;
   if (target.kind === "compose") return [];
-  const section = ({ kubernetes: "kubernetes", "local-cluster": "localCluster", "single-node": "singleNode" } as const)[
-    target.kind
-  ];
+  const section = (
+    { hosts: "hosts", kubernetes: "kubernetes", "local-cluster": "localCluster", "single-node": "singleNode" } as const
+  )[target.kind];
   const { keepData } = target[section];
   const want = `${keepData}, the same as target.${snakeCase(section)}.keep_data`;
   return planVolumes(spec)
@@ -81,6 +81,7 @@ function retentionProblems(spec: ClusterSpec, owner: { kind: string }): Problem[
     .map(({ name, options, keep }) => {
       const reasons = {
         kubernetes: "Kubernetes keeps or deletes all volumes of a StatefulSet together",
+        hosts: `the ${name} are stored in the data directories`,
         localCluster: `the ${name} are stored in the data directories`,
         singleNode: `the ${name} are stored in the data directory`,
       };

@@ -14,6 +14,7 @@ import { parse } from "yaml";
 import { planCompose } from "../targets/compose/spec.ts";
 import { deferredName, type KubernetesObject } from "../targets/kubernetes/object.ts";
 import { type KubernetesPlan, planKubernetes, resolveObjects } from "../targets/kubernetes/plan.ts";
+import { planHostCluster } from "../targets/hosts/spec.ts";
 import { planLocalCluster } from "../targets/local-cluster/spec.ts";
 import { planSingleNode } from "../targets/single-node/spec.ts";
 import { targetOptions } from "./derive.ts";
@@ -84,6 +85,22 @@ test("processes, Compose and Kubernetes give their nodes the same config", () =>
         assert.deepEqual(nodes.map(serializeSharedConfig), processes.map(serializeSharedConfig));
       }
     }),
+  );
+});
+
+test("hosts give their nodes the same config as processes", () => {
+  fc.assert(
+    fc.property(specs, ({ placement, ...spec }) => {
+      const zones = placement?.zones ?? [];
+      const list = Array.from({ length: spec.members }, (_, index) => {
+        return { name: String(index + 1), address: `10.0.0.${index + 1}`, zone: zones[index % zones.length] };
+      });
+      const local = { ...spec, placement: { zones }, target: { kind: "local-cluster" } };
+      const processes = unwrap(planLocalCluster(local, "/state")).plan.nodes;
+      const hosts = unwrap(planHostCluster({ ...spec, target: { hosts: { list } } })).plan.nodes;
+      assert.deepEqual(hosts.map(serializeSharedConfig), processes.map(serializeSharedConfig));
+    }),
+    { numRuns: 20 },
   );
 });
 

@@ -8,6 +8,7 @@ import { metricsPorts, publishedAt, type MonitoringPlacement } from "./prometheu
 import {
   externalUrlFlags,
   httpHealthCheck,
+  listenFlag,
   publishedUrl,
   monitoringService,
   type WebServiceOptions,
@@ -145,19 +146,25 @@ export interface AlertmanagerOptions extends WebServiceOptions {
   repeatInterval?: string;
 }
 
+const imageLayout = {
+  configDirectory: "/etc/alertmanager",
+  dataDirectory: "/alertmanager",
+  port: metricsPorts.alertmanager,
+};
+
 /** Plans an Alertmanager. */
 export function alertmanagerService(options: AlertmanagerOptions): PlannedService {
   const { name = "alertmanager", image, config, publish, keepData } = options;
   const { externalUrl = publish === undefined ? undefined : publishedUrl(publish) } = options;
-  const port = metricsPorts.alertmanager;
+  const { configDirectory, dataDirectory, port } = options.onHost ?? imageLayout;
   return monitoringService({
     name,
     kind: "alertmanager",
     image,
     command: [
-      "--config.file=/etc/alertmanager/alertmanager.yml",
-      "--storage.path=/alertmanager",
-      `--web.listen-address=0.0.0.0:${port}`,
+      `--config.file=${configDirectory}/alertmanager.yml`,
+      `--storage.path=${dataDirectory}`,
+      listenFlag(port, options.onHost),
       // Disables clustering, so it needs no address that peers could reach.
       "--cluster.listen-address=",
       ...retentionFlags(options.repeatInterval),
@@ -166,12 +173,12 @@ export function alertmanagerService(options: AlertmanagerOptions): PlannedServic
     ],
     files: [
       {
-        directory: "/etc/alertmanager",
+        directory: configDirectory,
         files: [{ name: "alertmanager.yml", content: config }],
         reload: { kind: "signal", signal: "SIGHUP" },
       },
     ],
-    volumes: [{ name: `${name}-data`, path: "/alertmanager", keep: keepData }],
+    volumes: [{ name: `${name}-data`, path: dataDirectory, keep: keepData }],
     ports: [{ name: "ui", port, ...(publish === undefined ? {} : { publish }) }],
     healthCheck: httpHealthCheck(port, "/-/ready", "30s"),
     limits: options.limits ?? { cpu: "500m", memory: "256Mi" },

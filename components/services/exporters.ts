@@ -45,18 +45,22 @@ const collectors = [
 /** Kernel and container mount points, which hold no host file systems. */
 const excludedMountPoints = "^/(dev|proc|run|sys|var/lib/(docker|containerd|containers|kubelet)/.+)($|/)";
 
+const mountFlags = [
+  `--path.procfs=${hostMounts.proc}`,
+  `--path.sysfs=${hostMounts.sys}`,
+  `--path.rootfs=${hostMounts.root}`,
+  `--path.udev.data=${hostMounts.root}/run/udev/data`,
+];
+
 /** Plans a node exporter. The flags work with versions 1.5 to 1.13. */
-export function planNodeExporter({ observability }: ExporterSpec): PlannedService {
+export function planNodeExporter({ observability }: ExporterSpec, inContainer = true): PlannedService {
   const port = metricsPorts.nodeExporter;
   return monitoringService({
     name: "node-exporter",
     kind: "node-exporter",
     image: { name: observability.nodeExporter.image, option: "observability.node_exporter.image" },
     command: [
-      `--path.procfs=${hostMounts.proc}`,
-      `--path.sysfs=${hostMounts.sys}`,
-      `--path.rootfs=${hostMounts.root}`,
-      `--path.udev.data=${hostMounts.root}/run/udev/data`,
+      ...(inContainer ? mountFlags : []),
       "--collector.disable-defaults",
       ...collectors.map((name) => `--collector.${name}`),
       // With netlink it would report its container's network.

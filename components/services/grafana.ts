@@ -114,10 +114,30 @@ export const grafanaPort = 3000;
 const imageEntryPoint = "/run.sh";
 const account = { uid: 472, gid: 0 };
 
-const provisioningDirectory = "/etc/quorumkit/grafana/provisioning";
-const dashboardDirectory = "/etc/quorumkit/grafana/dashboards";
-const secretDirectory = "/etc/quorumkit/grafana/secrets";
 const passwordFile = "admin-password";
+
+/** Replaces the image's entry point on a host. Grafana itself does not read the variable that names the password's file. */
+const hostEntryPoint = [
+  "/bin/sh",
+  "-c",
+  'GF_SECURITY_ADMIN_PASSWORD=$(cat "$GF_SECURITY_ADMIN_PASSWORD__FILE") exec "$@"',
+  "sh",
+];
+
+function getLayout({ onHost }: GrafanaOptions) {
+  const {
+    configDirectory = "/etc/quorumkit/grafana",
+    dataDirectory = "/var/lib/grafana",
+    port = grafanaPort,
+  } = onHost ?? {};
+  return {
+    provisioningDirectory: `${configDirectory}/provisioning`,
+    dashboardDirectory: `${configDirectory}/dashboards`,
+    secretDirectory: `${configDirectory}/secrets`,
+    dataDirectory,
+    port,
+  };
+}
 
 /** Options for a Grafana service with dashboards. */
 export interface GrafanaOptions extends WebServiceOptions, GrafanaSources {
@@ -149,12 +169,18 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
   assertNoVariables("observability.grafana.admin_user", options.adminUser);
   assertNoVariables("observability.grafana.admin_password", "text" in password ? password.text : undefined);
   const dashboards = dashboardFiles(options.dashboards);
+  const { provisioningDirectory, dashboardDirectory, secretDirectory, dataDirectory, port } = getLayout(options);
+  const isOnHost = options.onHost !== undefined;
   return monitoringService({
     name,
     kind: "grafana",
     image,
-    entryPoint: ["/bin/sh", `${provisioningDirectory}/${startScript.name}`, imageEntryPoint],
-    command: [],
+    entryPoint: [
+      "/bin/sh",
+      `${provisioningDirectory}/${startScript.name}`,
+      ...(isOnHost ? hostEntryPoint : [imageEntryPoint]),
+    ],
+    command: isOnHost ? ["server"] : [],
     environment: buildEnvironment(options, dashboards[0]),
     user: account,
     files: [
@@ -165,11 +191,11 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
       { directory: dashboardDirectory, files: dashboards, reload: { kind: "watches" } },
       { directory: secretDirectory, files: [{ name: passwordFile, content: password }] },
     ],
-    volumes: [{ name: `${name}-data`, path: "/var/lib/grafana", keep: keepData }],
+    volumes: [{ name: `${name}-data`, path: dataDirectory, keep: keepData }],
     temporary: [{ path: "/tmp", size: "64m" }],
-    ports: [{ name: "ui", port: grafanaPort, ...(publish === undefined ? {} : { publish }) }],
+    ports: [{ name: "ui", port, ...(publish === undefined ? {} : { publish }) }],
     // The first start creates the database.
-    healthCheck: httpHealthCheck(grafanaPort, "/api/health", "60s"),
+    healthCheck: httpHealthCheck(port, "/api/health", "60s"),
     limits: options.limits ?? { cpu: "500m", memory: "512Mi" },
     after: [...after],
   });
@@ -222,6 +248,13 @@ export function planGrafana(
 function buildEnvironment(options: GrafanaOptions, first: ServiceFile | undefined): PlannedService["environment"] {
   const { adminUser = "admin", publish } = options;
   const { externalUrl = publish === undefined ? undefined : publishedUrl(publish) } = options;
+  const { provisioningDirectory, dashboardDirectory, secretDirectory, dataDirectory, port } = getLayout(options);
+  const onHost = {
+    GF_SERVER_HTTP_ADDR: "127.0.0.1",
+    GF_PATHS_DATA: dataDirectory,
+    GF_PATHS_LOGS: `${dataDirectory}/log`,
+    GF_PATHS_PLUGINS: `${dataDirectory}/plugins`,
+  };
   const values: Record<string, string> = {
     GF_SECURITY_ADMIN_USER: adminUser,
     GF_SECURITY_ADMIN_PASSWORD__FILE: `${secretDirectory}/${passwordFile}`,
@@ -243,7 +276,8 @@ function buildEnvironment(options: GrafanaOptions, first: ServiceFile | undefine
     GF_LOG_MODE: "console",
     GF_LOG_CONSOLE_FORMAT: "json",
     GF_PATHS_PROVISIONING: provisioningDirectory,
-    GF_SERVER_HTTP_PORT: String(grafanaPort),
+    GF_SERVER_HTTP_PORT: String(port),
+    ...(options.onHost === undefined ? {} : onHost),
     ...(externalUrl === undefined ? {} : { GF_SERVER_ROOT_URL: externalUrl }),
     ...(first === undefined
       ? {}

@@ -6,6 +6,13 @@ import { computeServiceChecksum, type PlannedService, type ServicePort } from ".
 /** The host address and port at which a service's web UI is published. */
 export type Published = NonNullable<ServicePort["publish"]>;
 
+/** The paths and the loopback port of a service that runs directly on a host. Default: those of its image. */
+export interface HostLayout {
+  configDirectory: string;
+  dataDirectory: string;
+  port: number;
+}
+
 /** The options of every service that has a web UI and data. */
 export interface WebServiceOptions {
   /** Name of the service. Default: `prometheus`, `alertmanager` or `grafana`. */
@@ -17,6 +24,7 @@ export interface WebServiceOptions {
   /** Keeps the data when the service is destroyed: series, silences and the notification log, or accounts and preferences. */
   keepData: boolean;
   limits?: PlannedService["limits"];
+  onHost?: HostLayout;
 }
 
 /** The service-specific fields. The others have shared defaults. */
@@ -55,6 +63,11 @@ export function monitoringService(options: MonitoringServiceOptions): PlannedSer
 export function httpHealthCheck(port: number, path: string, startPeriod: string): PlannedService["healthCheck"] {
   const command = ["wget", "-q", "-O", "/dev/null", `http://127.0.0.1:${port}${path}`];
   return { command, interval: "10s", timeout: "5s", startPeriod, retries: 3 };
+}
+
+/** The web UIs have no TLS, so on a host they listen only on loopback. */
+export function listenFlag(port: number, onHost: HostLayout | undefined): string {
+  return `--web.listen-address=${onHost === undefined ? "0.0.0.0" : "127.0.0.1"}:${port}`;
 }
 
 /** Returns the URL of a published web UI. A wildcard address becomes localhost. */

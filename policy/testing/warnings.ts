@@ -1,7 +1,7 @@
 /** Collects all warnings that a user sees when a component runs with the policy pack. */
 import type { TestContext } from "node:test";
 import { mapAt } from "@quorumkit/schema";
-import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "../../components/index.ts";
+import { ComposeCluster, HostCluster, KubernetesCluster, LocalCluster, SingleNode } from "../../components/index.ts";
 import { policies } from "../policies.ts";
 import { evaluatePolicy } from "../policy.ts";
 import { registeredResources } from "./resources.ts";
@@ -9,6 +9,7 @@ import { registeredResources } from "./resources.ts";
 const components = {
   "single-node": SingleNode,
   "local-cluster": LocalCluster,
+  hosts: HostCluster,
   compose: ComposeCluster,
   kubernetes: KubernetesCluster,
 };

@@ -146,6 +146,7 @@ test("all components have the same resources and inputs in Python as in JavaScri
     /Team\$quorumkit:single-node:SingleNode\$quorumkit:host:NodeProcess::single-process/,
     /LocalCluster\$quorumkit:host:NodeProcess::/,
     /ComposeCluster\$docker:index\/container:Container::/,
+    /HostCluster\$quorumkit:host:ServiceUnit::hosts-load-balancer-a/,
     /KubernetesCluster\$kubernetes:apps\/v1:StatefulSet::/,
     /pulumi:providers:kubernetes::own::/,
     /pulumi:providers:docker::own::/,

@@ -6,6 +6,7 @@ import { readClusterSpec, valueAt } from "@quorumkit/schema";
 import { root } from "../installer/environment.mjs";
 import * as tools from "../installer/tools.mjs";
 import { engineTools } from "../installer/workloads/index.mjs";
+import { hostNodeVersion, hostTools } from "../installer/host-programs.mjs";
 import { prometheusTool } from "../testing/tools.mjs";
 import { findExpired, readVersionTable } from "./end-of-life.mjs";
 
@@ -19,11 +20,18 @@ test("the table has exactly the pinned versions, each with a date", () => {
     /^ARG BASE=(.*)$/m.exec(read("node-runtime/Dockerfile"))?.[1],
     spec.modelServers.image.split(":")[1],
     ...Object.values(spec.observability).map((service) => valueAt(service, ["image"])),
+    hostTools.find(({ name }) => name === "nginx")?.version,
     ...[...Object.values(tools), ...engineTools].map((tool) => valueAt(tool, ["version"])),
   ].filter((version) => version !== undefined);
   assert.deepEqual(new Set(readVersionTable().map(({ version }) => version)), new Set(pinned));
   assert.deepEqual(findExpired(0), []);
   assert.equal(spec.observability.prometheus.image, `prom/prometheus:v${prometheusTool.version}`);
+  assert.equal(hostNodeVersion, pinned[0]);
+  for (const { name, version } of hostTools)
+    assert.ok(
+      pinned.some((each) => typeof each === "string" && each.endsWith(version)),
+      name,
+    );
 });
 
 test("reports a date that has passed or is missing", () => {

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { locateRuntime } from "../../components/provider/process/programs.ts";
-import { createBundle } from "../../components/provider/unit/bundle.ts";
+import { getBundle } from "../../components/provider/unit/bundle.ts";
 import { run } from "../../test/support/command.ts";
 import { ensureDebianPackages, root } from "../../test/support/toolchain.ts";
 import type { RuntimeBundle } from "./bundle.ts";
@@ -95,9 +95,8 @@ test("on an unsupported platform the error lists the supported ones", async () =
   );
 });
 
-test("the addon loads from the folder that is sent to systemd hosts", async (t) => {
-  const sent = await createBundle(locateRuntime(bundle.directory));
-  t.after(() => sent[Symbol.asyncDispose]());
+test("the addon loads from the folder that is sent to systemd hosts", async () => {
+  const sent = await getBundle(locateRuntime(bundle.directory));
   assert.equal(await loadAddon(dirname(join(sent.directory, sent.entry))), "42");
 });
 

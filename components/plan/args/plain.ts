@@ -1,12 +1,25 @@
 /** Lists the args that must be plain values, and rejects Outputs and promises in them. */
-import { camelCase, clusterSpecSchema, listOptions, listSections, type OptionDetails } from "@quorumkit/schema";
+import {
+  camelCase,
+  clusterSpecSchema,
+  layer,
+  listOptions,
+  listSections,
+  mapAt,
+  type OptionDetails,
+} from "@quorumkit/schema";
 import { findOutputs, mustBePlain, problemsError } from "./problems.ts";
-import { argsPath } from "./wire.ts";
+import { argsPath, optionAt } from "./wire.ts";
+
+/** Wildcard for any key or index in a path. */
+export const anyArg = "*";
 
 const declared = [...listSections(clusterSpecSchema), ...listOptions(clusterSpecSchema)];
 
 function listStructuralArgs(target: NonNullable<OptionDetails["decides"]>[number]): string[] {
-  return declared.filter(({ details }) => details.decides?.includes(target)).map(({ path }) => path.join("."));
+  return declared
+    .filter(({ details }) => details.decides?.includes(target))
+    .map(({ path }) => path.map((key) => (key === "[]" ? anyArg : key)).join("."));
 }
 
 /** Options and sections (camelCase) that determine which resources exist, per target and for the global multi-region stack. */
@@ -15,11 +28,18 @@ export const structuralArgs = {
   "local-cluster": listStructuralArgs("local-cluster"),
   compose: listStructuralArgs("compose"),
   kubernetes: listStructuralArgs("kubernetes"),
+  hosts: listStructuralArgs("hosts"),
   global: listStructuralArgs("global"),
 };
 
-/** Wildcard for any key or index in a path. */
-export const anyArg = "*";
+/** Returns the args at these paths, without the others. */
+export function pickArgs(args: object, paths: readonly string[]): Record<string, unknown> {
+  const nested = paths.flatMap((path) => {
+    const found = optionAt(args, path);
+    return found === undefined ? [] : [mapAt(path.split(".").reduceRight((value, key) => ({ [key]: value }), found))];
+  });
+  return layer({}, ...nested);
+}
 
 /** In a patch, only `value` may be an Output. */
 const plainOverridePaths = ["op", "path", "from"].map((part) => `overrides.${anyArg}.patch.${anyArg}.${part}`);

@@ -1,5 +1,6 @@
 /** The failure planner: derives the impact of losing each node, zone and region from the spec. Pure. */
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
+import type { HostRole } from "@quorumkit/schema/internal/concerns/hosts.ts";
 import { getMaxGateways } from "../clustered.ts";
 import { type Loss, getMemberLossImpact, membersByZone, type Quorum, getOutageImpact, noImpact } from "./loss.ts";
 import { standbyLosses, standbyNotes, stretchedLosses, stretchedNotes } from "./regions.ts";
@@ -22,10 +23,11 @@ export function planLosses(spec: ClusterSpec, kind = spec.target.kind): LossPlan
         : { losses: stretchedLosses(spec), notes: stretchedNotes(spec) };
   const unnamed = losses.some((loss) => loss.kind === "zone" && loss.name === undefined);
   const option = mode === undefined ? "placement.zones" : "regions.list[].zones";
-  return {
-    losses: [...gateways, ...losses],
-    notes: [...notes, ...(unnamed ? [`If ${option} lists no zones, all members are assumed to be in one zone.`] : [])],
-  };
+  const assumption =
+    kind === "hosts"
+      ? "Hosts without a zone are assumed to be in one zone."
+      : `If ${option} lists no zones, all members are assumed to be in one zone.`;
+  return { losses: [...gateways, ...losses], notes: [...notes, ...(unnamed ? [assumption] : [])] };
 }
 
 function planSingleRegionLosses(spec: ClusterSpec, kind: ClusterSpec["target"]["kind"]): LossPlan {
@@ -42,6 +44,22 @@ function planSingleRegionLosses(spec: ClusterSpec, kind: ClusterSpec["target"]["
   };
   const notes = external ? ["The fault tolerance of the external etcd is unknown and not included."] : [];
   const member: Loss = { kind: "member", ...outcome(1) };
+  if (kind === "hosts") {
+    const withRole = (role: HostRole) => spec.target.hosts.list.filter(({ roles }) => roles.includes(role));
+    const [balancer, ...others] = spec.loadBalancer.enabled ? withRole("load-balancer") : [];
+    const alone = balancer !== undefined && others.length === 0;
+    const zones = [...Map.groupBy(withRole("member"), ({ zone }) => zone)].map(([name, { length }]): Loss => ({
+      kind: "zone",
+      name,
+      ...outcome(length),
+    }));
+    return {
+      losses: [...withRole("member").map(({ name }): Loss => ({ kind: "machine", name, ...outcome(1) })), ...zones],
+      notes: alone
+        ? [`Clients cannot connect while host ${balancer.name}, which has the only load balancer, is down.`]
+        : [],
+    };
+  }
   // On these targets all nodes share one host, so zones are only labels.
   if (kind !== "kubernetes") return { losses: [member, { kind: "machine", ...outcome(members) }], notes };
   const zones = membersByZone(members, placement.zones).map(([name, lost]): Loss => ({

@@ -25,12 +25,13 @@ function getCells({ writes, reads, data, spare }: Loss): string[] {
 /** `a member`, `any zone`, `region us-east or eu-west`. */
 export function describeLossSubject(kind: Loss["kind"], losses: readonly Loss[], areAll = false): string {
   const names = [...new Set(losses.map(formatLocation))].filter((name) => name !== "").join(" or ");
+  const noun = kind === "machine" ? "host" : kind;
   if (kind === "other") return names;
   if (kind === "member" || kind === "gateway" || kind === "witness")
     return areAll ? `a ${kind}` : `a ${kind} of ${names}`;
-  if (areAll && losses.length > 1) return `any ${kind}`;
+  if (areAll && losses.length > 1) return `any ${noun}`;
   if (losses.every(({ name, region }) => name === undefined && region !== undefined)) return `a zone ${names}`;
-  return names === "" ? `the ${kind === "machine" ? "host" : kind}` : `${kind} ${names}`;
+  return names === "" ? `the ${noun}` : `${noun} ${names}`;
 }
 
 /** Zones in different regions may have the same name. */

@@ -4,7 +4,7 @@ import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
-import { configDirectory, nodeAccount } from "../../resources/containers.ts";
+import { configDirectory as imageConfigDirectory, nodeAccount } from "../../resources/containers.ts";
 import { countLongLivedRequests, countOpenFiles } from "./pools.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
 import { type WebUi, webUiUsers } from "./web-uis.ts";
@@ -93,6 +93,8 @@ export interface LoadBalancerPlacement extends Partial<BalancerLayout> {
   publishAddress?: string;
   /** Whether it watches its files for changes, for targets that cannot send it a signal. Default: false. */
   watches?: boolean;
+  /** The directory of the balancer's own config. Default: that of the image. */
+  configDirectory?: string;
 }
 
 /**
@@ -104,7 +106,7 @@ export function planLoadBalancer(
   nodes: readonly BalancedNode[],
   placement: LoadBalancerPlacement = {},
 ): PlannedService {
-  const { pages: webUis = [], watches = false } = placement;
+  const { pages: webUis = [], watches = false, configDirectory = imageConfigDirectory } = placement;
   const issued = needsIssuedCertificate(inputSpec, webUis);
   const layout = resolveLayout(placement);
   const spec = issued ? withIssuedCertificate(inputSpec, layout) : inputSpec;

@@ -6,7 +6,9 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import {
   externalUrlFlags,
+  type HostLayout,
   httpHealthCheck,
+  listenFlag,
   getEnabledServices,
   type Published,
   publishedUrl,
@@ -37,6 +39,8 @@ const instances = {
 export interface ClusterTargets {
   nodes: readonly { id: string; address: string }[];
   around: Readonly<Partial<Record<keyof typeof jobs, string>>>;
+  /** Services that run on several hosts. The ID is the `instance` label. */
+  perHost?: Readonly<Partial<Record<keyof typeof jobs, readonly { id: string; address: string }[]>>>;
 }
 
 /** Returns the targets of a cluster whose services reach each other by name on their default ports. */
@@ -70,28 +74,29 @@ export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNod
  */
 export function clusterJobs(
   { name: cluster, system, monitoring }: Pick<ClusterSpec, "name" | "system" | "monitoring">,
-  { nodes, around: services }: ClusterTargets,
+  { nodes, around: services, perHost }: ClusterTargets,
   caFile?: string,
 ): ScrapeJob[] {
+  const toTargets = (list: ClusterTargets["nodes"]) =>
+    list.map(({ id, address }) => ({ address, labels: { cluster, instance: id } }));
   const nodeJob: ScrapeJob = {
     name: nodeJobs[system],
     ...(monitoring.tls ? { scheme: "https", tls: caFile === undefined ? {} : { caFile } } : {}),
-    targets: nodes.map(({ id, address }) => ({ address, labels: { cluster, instance: id } })),
+    targets: toTargets(nodes),
   };
   return [
     nodeJob,
     ...supportingServices.flatMap((name): ScrapeJob[] => {
       const address = services[name];
-      if (address === undefined) return [];
-      return [{ name: jobs[name], targets: [{ address, labels: { cluster, instance: instances[name] } }] }];
+      const list = address === undefined ? (perHost?.[name] ?? []) : [{ id: instances[name], address }];
+      return list.length === 0 ? [] : [{ name: jobs[name], targets: toTargets(list) }];
     }),
   ];
 }
 
 const supportingServices = Object.keys(jobs) as (keyof typeof jobs)[];
 
-/** Contains the config and the rules directory. */
-const configDirectory = "/etc/prometheus";
+const imageLayout = { configDirectory: "/etc/prometheus", dataDirectory: "/prometheus", port: metricsPorts.prometheus };
 
 /** The target-specific settings of a service that has a web UI and data. */
 export interface MonitoringPlacement {
@@ -101,6 +106,7 @@ export interface MonitoringPlacement {
   externalUrl?: string;
   /** Keeps the data when the cluster is destroyed. */
   keepData: boolean;
+  onHost?: HostLayout;
 }
 
 /** Options for a Prometheus service: its config, except for the rule file paths. */
@@ -124,17 +130,17 @@ export function prometheusService(options: PrometheusOptions): PlannedService {
   if (misnamed !== undefined) {
     throw new RangeError(`a rule file must be named rules/….yaml, got ${JSON.stringify(misnamed.name)}`);
   }
+  const { configDirectory, dataDirectory, port } = options.onHost ?? imageLayout;
   const text = prometheusConfig({ ...options, ruleFiles: [`${configDirectory}/rules/*.yaml`] });
-  const port = metricsPorts.prometheus;
   return monitoringService({
     name,
     kind: "prometheus",
     image,
     command: [
       `--config.file=${configDirectory}/prometheus.yml`,
-      "--storage.tsdb.path=/prometheus",
+      `--storage.tsdb.path=${dataDirectory}`,
       `--storage.tsdb.retention.time=${prometheusDuration(options.retention)}`,
-      `--web.listen-address=0.0.0.0:${port}`,
+      listenFlag(port, options.onHost),
       ...externalUrlFlags(externalUrl),
       ...lookbackFlags(options.scrapeInterval),
       "--log.format=json",
@@ -147,7 +153,7 @@ export function prometheusService(options: PrometheusOptions): PlannedService {
       },
     ],
     hostPaths: hostFiles.map((path) => ({ host: path, path })),
-    volumes: [{ name: `${name}-data`, path: "/prometheus", keep: keepData }],
+    volumes: [{ name: `${name}-data`, path: dataDirectory, keep: keepData }],
     ports: [{ name: "ui", port, ...(publish === undefined ? {} : { publish }) }],
     // Prometheus is not ready until it has replayed its WAL.
     healthCheck: httpHealthCheck(port, "/-/ready", "60s"),

@@ -1,16 +1,16 @@
 /** A cluster and its supporting services as containers on one Docker host. */
 import * as pulumi from "@pulumi/pulumi";
-import { defaultsOf, mapAt, layer } from "@quorumkit/schema";
+import { defaultsOf } from "@quorumkit/schema";
 import { getServiceListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { generateApiKeys } from "../../resources/api-keys.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { fixOptions } from "../../resources/fixed-options.ts";
 import { logFailureImpact } from "../../resources/losses.ts";
-import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
+import { pickArgs, structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
-import { hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
+import { hasOwnCertificates } from "../../plan/args/wire.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { PlannedService } from "../../plan/service.ts";
@@ -180,14 +180,8 @@ interface ClusterStructure {
 
 /** Derives the services from the structural args. Returns undefined if those are invalid; full validation reports why. */
 export function planStructure(args: Readonly<Record<string, unknown>>): ClusterStructure | undefined {
-  let picked: Record<string, unknown> = {};
-  for (const path of structuralArgs.compose) {
-    const found = optionAt(args, path);
-    const nested = path.split(".").reduceRight((value, key) => ({ [key]: value }), found);
-    if (found !== undefined) picked = layer(picked, mapAt(nested));
-  }
   // Skip the rules, because they may require options that are omitted here, such as the bucket for s3 backups.
-  const spec = defaultsOf(picked)?.spec;
+  const spec = defaultsOf(pickArgs(args, structuralArgs.compose))?.spec;
   if (spec === undefined) return undefined;
   const ownCertificates = hasOwnCertificates(args);
   const { services } = planServices(spec, ownCertificates).services;

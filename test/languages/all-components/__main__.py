@@ -5,7 +5,7 @@ import os
 import pulumi
 import pulumi_quorumkit as quorumkit
 
-# With an unknown address, a preview needs no Docker daemon and no Kubernetes cluster.
+# With an unknown address, a preview needs no Docker daemon, no host and no Kubernetes cluster.
 unknown: pulumi.Output[str] = pulumi.Output.unsecret(quorumkit.RandomToken("unknown").token)
 team = pulumi.ComponentResource("example:index:Team", "team")
 kubernetes = pulumi.ProviderResource("kubernetes", "own", {"kubeconfig": unknown})
@@ -42,6 +42,15 @@ quorumkit.ComposeCluster(
     system=system,
     target={"kind": quorumkit.TargetKind.COMPOSE, "compose": {"docker_host": unknown}},
     opts=pulumi.ResourceOptions(providers=[docker]),
+)
+quorumkit.HostCluster(
+    "hosts",
+    name="hosts",
+    system=system,
+    target={
+        "kind": quorumkit.TargetKind.HOSTS,
+        "hosts": {"ssh_user": "deploy", "list": [{"name": "a", "address": unknown, "roles": ["member", "load-balancer"]}]},
+    },
 )
 quorumkit.KubernetesCluster(
     "kubernetes",

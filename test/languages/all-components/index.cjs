@@ -41,6 +41,14 @@ new quorumkit.ComposeCluster(
   { name: "compose", system, target: { kind: "compose", compose: { dockerHost: unknown } } },
   { providers: [new docker.Provider("own", { host: unknown })] },
 );
+new quorumkit.HostCluster("hosts", {
+  name: "hosts",
+  system,
+  target: {
+    kind: "hosts",
+    hosts: { sshUser: "deploy", list: [{ name: "a", address: unknown, roles: ["member", "load-balancer"] }] },
+  },
+});
 new quorumkit.KubernetesCluster(
   "kubernetes",
   {

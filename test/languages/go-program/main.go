@@ -23,7 +23,21 @@ func program(ctx *pulumi.Context) error {
 		return err
 	}
 	ctx.Export("nodeIds", orders.NodeIds)
-	return nil
+	// With an unknown address, a preview needs no host.
+	unknown, err := quorumkit.NewRandomToken(ctx, "unknown", nil)
+	if err != nil {
+		return err
+	}
+	host := quorumkit.TargetHostsListItemArgs{Name: pulumi.String("a"), Address: unknown.Token}
+	_, err = quorumkit.NewHostCluster(ctx, "hosts", &quorumkit.HostClusterArgs{
+		Name:   "hosts",
+		System: quorumkit.SystemCoordinator,
+		Target: quorumkit.TargetArgs{
+			Kind:  quorumkit.TargetKindHosts,
+			Hosts: quorumkit.TargetHostsArgs{List: quorumkit.TargetHostsListItemArray{host}},
+		},
+	})
+	return err
 }
 
 func main() {

@@ -35,6 +35,11 @@ test("lists the cluster components, each with its own args and secret outputs", 
   assert.deepEqual(components, [
     ["quorumkit:compose:ComposeCluster", "overrides", "grafanaPassword,adminToken,apiKeys,backupPassword,pullSecrets"],
     [
+      "quorumkit:hosts:HostCluster",
+      "overrides,runtime",
+      "grafanaPassword,alertRules,adminToken,apiKeys,backupPassword,pullSecrets",
+    ],
+    [
       "quorumkit:kubernetes:KubernetesCluster",
       "discovered,overrides",
       "grafanaPassword,adminToken,apiKeys,backupPassword,pullSecrets",

@@ -3,6 +3,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { ClusterArgs } from "../../../components/generated/args.ts";
 import { ComposeCluster } from "../../../components/targets/compose/compose-cluster.ts";
 import { KubernetesCluster } from "../../../components/targets/kubernetes/kubernetes-cluster.ts";
+import { HostCluster } from "../../../components/targets/hosts/host-cluster.ts";
 import { LocalCluster } from "../../../components/targets/local-cluster/local-cluster.ts";
 import { SingleNode } from "../../../components/targets/single-node/single-node.ts";
 
@@ -43,6 +44,21 @@ export const variants: Readonly<Record<string, () => pulumi.ComponentResource>> 
   "LocalCluster, 1 member": () => local({ members: 1 }),
   "LocalCluster, 3 members": () => local({ members: 3, ...modelServers, backup: { enabled: true } }),
   "LocalCluster, 3 members with certificates of their own": () => local({ members: 3, ...ownCertificates }),
+  "HostCluster, everything": () =>
+    new HostCluster(componentName, {
+      ...args,
+      ...s3,
+      target: {
+        kind: "hosts",
+        hosts: {
+          firewall: { enabled: true },
+          list: [
+            { name: "a", address: "10.0.0.1", roles: ["member", "load-balancer"] },
+            { name: "b", address: "10.0.0.2", roles: ["gateway", "monitoring"] },
+          ],
+        },
+      },
+    }),
   "ComposeCluster, 1 member with nothing around it": () => compose({ members: 1, ...withoutAddons }),
   "ComposeCluster, everything": () => compose({ members: 3, ...modelServers, backup: { enabled: true } }),
   "ComposeCluster, 3 members with certificates of their own": () =>

@@ -1,0 +1,105 @@
+/** Places the nodes of a cluster on its hosts. Pure. */
+import { isIP } from "node:net";
+import { checksumOf, type ClusterSpec, type NodeConfig } from "@quorumkit/schema";
+import type { HostRole } from "@quorumkit/schema/internal/concerns/hosts.ts";
+import { version } from "@quorumkit/schema/internal/version.ts";
+import { backupPasswordFile } from "../../plan/backups.ts";
+import { getClusterCredentialFiles } from "../../plan/clustered.ts";
+import type { Placement } from "../../plan/derive.ts";
+import type { PlannedNode } from "../../plan/plan.ts";
+import { findManagedEngine, findSidecar } from "../../plan/sidecar.ts";
+import { formatValue, getNodeBinary, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+
+export type Host = ClusterSpec["target"]["hosts"]["list"][number];
+
+export function listHosts({ target }: ClusterSpec, role: HostRole): Host[] {
+  return target.hosts.list.filter(({ roles }) => roles.includes(role));
+}
+
+/** Members first, as in the plan. */
+export function listNodeHosts(spec: ClusterSpec): Host[] {
+  return [...listHosts(spec, "member"), ...listHosts(spec, "gateway")];
+}
+
+/** An ID does not depend on the host's position in the list, so any host can be removed. */
+export function getNodeId({ name }: Pick<ClusterSpec, "name">, host: Pick<Host, "name">): string {
+  return `${name}-${host.name}`;
+}
+
+/** Node IDs have no dot, so these names cannot collide with them. */
+export function getServiceName({ name }: Pick<ClusterSpec, "name">, service: string): string {
+  return `${name}.${service}`;
+}
+
+/** Returns the resource inputs that reach a host. */
+export function getSshTarget({ target }: ClusterSpec, host: Host) {
+  const { sshPort, sshUser, identityFile, knownHostsFile, jumpHost } = target.hosts;
+  const { address, sshHost } = host;
+  return { host: address, sshHost, sshPort: host.sshPort ?? sshPort, sshUser, identityFile, knownHostsFile, jumpHost };
+}
+
+export function getSshAccess(spec: ClusterSpec, host: Host) {
+  return { ...getSshTarget(spec, host), node: getNodeBinary(spec.target.hosts) };
+}
+
+export function getInstallTarget(spec: ClusterSpec, host: Host) {
+  const { installDirectory, nodeBinary } = spec.target.hosts;
+  return { ...getSshTarget(spec, host), installDirectory, nodeBinary };
+}
+
+export function hostsPlacement(spec: ClusterSpec): Placement {
+  const hosts = listNodeHosts(spec);
+  const toNetwork = ({ address }: Host): string => (isIP(address) === 0 ? address : `${address}/32`);
+  return {
+    listenAddress: "0.0.0.0",
+    loadBalancer: listHosts(spec, "load-balancer").map(toNetwork),
+    nodes: hosts.map((host) => ({
+      id: getNodeId(spec, host),
+      role: host.roles.includes("member") ? "member" : "gateway",
+    })),
+    of: ({ id }, position) => ({
+      address: hosts[position]?.address ?? id,
+      zone: hosts[position]?.zone,
+      ...getClusterCredentialFiles(spec, unitConfigDirectory(id), spec.p2p.tls.enabled),
+      backups: { passwordFile: `${unitConfigDirectory(id)}/${backupPasswordFile}` },
+      sidecar: "process",
+    }),
+  };
+}
+
+/** ProtectClock would restrict the unit to a list of devices. */
+const gpuSettings = {
+  PrivateDevices: "no",
+  PrivateUsers: "no",
+  ProtectClock: "no",
+  SupplementaryGroups: "video render",
+};
+
+export const lowPortSettings = {
+  CapabilityBoundingSet: "CAP_NET_BIND_SERVICE",
+  AmbientCapabilities: "CAP_NET_BIND_SERVICE",
+  PrivateUsers: "no",
+};
+
+/** Returns the inputs of a node's unit that the spec determines. */
+export function planNodeUnit(spec: ClusterSpec, { config, role, endpoints }: PlannedNode) {
+  const { serviceUser, installDirectory, nodeBinary, restartDelay, memoryMax, stopTimeout } = spec.target.hosts;
+  const gpus = (findSidecar(spec, role)?.gpus?.count ?? 0) > 0;
+  const settings = {
+    After: unitName(getServiceName(spec, "firewall")),
+    // On an unmounted disk the node would start empty.
+    RequiresMountsFor: formatValue(config.storage.dataDir),
+    ...(gpus && gpuSettings),
+    ...(endpoints.some(({ port }) => port < 1_024) && lowPortSettings),
+  };
+  const runsEtcd = endpoints.some(({ purpose }) => purpose === "consensus-client");
+  const programs = [...(runsEtcd && config.consensus.binary === undefined ? ["etcd"] : []), ...listEngines(config)];
+  const unit = { serviceUser, installDirectory, nodeBinary, restartDelay, memoryMax, stopTimeout, programs, gpus };
+  const revision = checksumOf([version, unit, settings]);
+  return { ...unit, settings: { ...settings, [revisionSetting]: revision } };
+}
+
+function listEngines(config: NodeConfig): string[] {
+  const engine = findManagedEngine(config);
+  return engine === undefined || engine.settings(config).binary !== undefined ? [] : [engine.binary];
+}
