@@ -24,7 +24,7 @@ test("bash completes commands, options, choices and stacks", async (t) => {
   const requested = {
     "quorumkit do": "doctor",
     "quorumkit validate --js": "--json",
-    "quorumkit init --target ": "single-node local-cluster compose kubernetes",
+    "quorumkit init --target ": "single-node local-cluster compose kubernetes hosts",
     "quorumkit doctor --stack ": "dev prod.eu",
     "quorumkit render --output ": "",
   };
@@ -40,8 +40,8 @@ test("bash completes commands, options, choices and stacks", async (t) => {
 
 test("zsh and fish get the same completions", async () => {
   for (const [shell, choice] of [
-    ["zsh", ":value:(single-node local-cluster compose kubernetes)'"],
-    ["fish", "-l target -d 'where the cluster runs' -x -a 'single-node local-cluster compose kubernetes'"],
+    ["zsh", ":value:(single-node local-cluster compose kubernetes hosts)'"],
+    ["fish", "-l target -d 'where the cluster runs' -x -a 'single-node local-cluster compose kubernetes hosts'"],
   ] as const) {
     assert.ok((await script(shell)).includes(choice), shell);
   }

@@ -205,6 +205,10 @@ async function planTarget(
       const { planCompose, childNames } = await import("@quorumkit/components/internal/targets/compose/spec.ts");
       return withOverrides(planCompose(args), overrides, childNames);
     }
+    case "hosts": {
+      const { planHostCluster, childNames } = await import("@quorumkit/components/internal/targets/hosts/spec.ts");
+      return withOverrides(planHostCluster(args), overrides, childNames);
+    }
     case "kubernetes": {
       const { planKubernetes } = await import("@quorumkit/components/internal/targets/kubernetes/plan.ts");
       const { value, errors, warnings } = planKubernetes(args, undefined, overrides as Record<string, Override>);

@@ -111,7 +111,12 @@ async function* examinePrograms(
     yield checkProgram(name, locatePlugin(tool.name, tool.version, env), [], tools);
   }
   if (needs.ssh !== undefined) {
-    yield checkProgram("ssh", findOnPath("ssh", env)[0], [], `install an SSH client; the node runs on ${needs.ssh}`);
+    yield checkProgram(
+      "ssh",
+      findOnPath("ssh", env)[0],
+      [],
+      `install an SSH client; the stack deploys to ${needs.ssh}`,
+    );
   }
 }
 

@@ -23,7 +23,7 @@ export interface HostRequirements {
   kubernetes: { kubeconfig?: string; context?: string } | undefined;
   /** Set if the stack creates an EKS cluster. */
   eks: { pushesImages: boolean } | undefined;
-  /** The SSH destination for a systemd unit. */
+  /** The SSH destinations of systemd units. */
   ssh: string | undefined;
   ports: RequiredPort[];
   /** The nodes' data directories on this host. */
@@ -36,7 +36,7 @@ export interface HostRequirements {
 
 export function getRequirements(plan: TargetPlan): HostRequirements {
   const { spec, nodes, services } = plan;
-  const { kind, singleNode, compose, kubernetes } = spec.target;
+  const { kind, singleNode, compose, kubernetes, hosts } = spec.target;
   const runOn = kind === "single-node" ? singleNode.runOn : undefined;
   const processes = runOn === "process" || kind === "local-cluster";
   const purposes = new Set(nodes.flatMap(({ endpoints }) => endpoints.map(({ purpose }) => purpose)));
@@ -59,7 +59,12 @@ export function getRequirements(plan: TargetPlan): HostRequirements {
             kubernetes.image === defaultImages.node || spec.loadBalancer.image === defaultImages.loadBalancer,
         }
       : undefined,
-    ssh: runOn === "systemd" ? `${singleNode.systemd.sshUser}@${singleNode.systemd.host}` : undefined,
+    ssh:
+      runOn === "systemd"
+        ? `${singleNode.systemd.sshUser}@${singleNode.systemd.host}`
+        : kind === "hosts"
+          ? hosts.list.map(({ address }) => address).join(", ")
+          : undefined,
     ports: [
       ...(processes || runOn === "container" ? nodes : []).flatMap(({ endpoints }) =>
         endpoints.map(({ host, port, option }) => ({

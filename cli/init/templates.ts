@@ -3,7 +3,7 @@ import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import type { SystemName } from "@quorumkit/schema";
 
 /** The supported values of `target.kind`. */
-export const targets = ["single-node", "local-cluster", "compose", "kubernetes"] as const;
+export const targets = ["single-node", "local-cluster", "compose", "kubernetes", "hosts"] as const;
 export type Target = (typeof targets)[number];
 
 export interface ProjectPlan {
@@ -52,6 +52,22 @@ const templates: Readonly<Record<Target, Template>> = {
     outputs: ["namespace"],
     optionalOutputs: ["grafanaPassword"],
     options: ["preset: development", "members: 3", "target: { kind: kubernetes }"],
+  },
+  hosts: {
+    title: "three nodes on your Linux hosts, with load balancers, alerts and dashboards",
+    component: "HostCluster",
+    outputs: ["loadBalancerAddresses", "privatePorts"],
+    optionalOutputs: ["monitoringTunnel", "grafanaAddress", "grafanaPassword", "scrapeConfig", "alertRules"],
+    options: [
+      "target:",
+      "  kind: hosts",
+      "  hosts:",
+      "    ssh_user: root # or a user with passwordless sudo",
+      "    list: # replace these example addresses",
+      "      - { name: a, address: 192.0.2.1, zone: zone-1, roles: [member, load-balancer] }",
+      "      - { name: b, address: 192.0.2.2, zone: zone-2, roles: [member, load-balancer] }",
+      "      - { name: c, address: 192.0.2.3, zone: zone-3, roles: [member, monitoring] }",
+    ],
   },
 };
 

@@ -121,7 +121,9 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   ];
   const evaluation = evaluateClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
   const staying = after.nodes.flatMap((node, index) => {
-    const old = before.nodes[index];
+    // Named hosts can move in their list, and a node on a replaced host starts empty.
+    const isSame = ({ id, config }: PlannedNode) => id === node.id && config.node.address === node.config.node.address;
+    const old = to === "hosts" && before.name === after.name ? before.nodes.find(isSame) : before.nodes[index];
     return old === undefined ? [] : [[old.config, node.config] as const];
   });
   const rejections = staying.flatMap(([old, now]) => rejectMigrations(old, now).map(({ path }) => path));
@@ -157,8 +159,7 @@ function findDataLoss(
   leaving: readonly PlannedNode[],
   changed: readonly string[],
 ): Finding[] {
-  const { localCluster, compose, singleNode, kubernetes } = target;
-  if ({ "local-cluster": localCluster, compose, "single-node": singleNode, kubernetes }[target.kind].keepData)
+  if ({ ...target, "local-cluster": target.localCluster, "single-node": target.singleNode }[target.kind].keepData)
     return [];
   const volumes = unknownEffects(changed.filter((path) => /^backup\.(?:enabled|storage)\b/.test(path)));
   if (leaving.length === 0 || target.kind === "kubernetes") return volumes;

@@ -2,6 +2,7 @@
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { openProject, openPulumi } from "../preview/setup.ts";
 import { dockerPlatform } from "./docker.ts";
+import { hostsPlatform } from "./hosts.ts";
 import { kubernetesPlatform } from "./kubernetes.ts";
 import type { ClusterHandle } from "./members.ts";
 import type { WaitOptions } from "./platform.ts";
@@ -25,6 +26,7 @@ export async function openCluster(
   const deployed = selectCluster(findClusters(JSON.parse(stdout)), cluster);
   // A relative kubeconfig path in the state is relative to the project.
   process.chdir(project);
+  if (deployed.platform === "hosts") return { deployed, platform: hostsPlatform(deployed, options), ...options };
   const platform =
     deployed.platform === "docker" ? dockerPlatform(deployed, options) : await kubernetesPlatform(deployed, options);
   return { deployed, platform, ...options };

@@ -1,4 +1,4 @@
-/** The operations that recovery needs from Docker or Kubernetes. */
+/** The operations that recovery needs from Docker, Kubernetes or systemd. */
 import type { ClusterNode } from "@quorumkit/components/internal/provider/cluster/node-api.ts";
 
 /** Receives the output of a command while it runs. */

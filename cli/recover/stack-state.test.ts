@@ -43,7 +43,10 @@ const clusters = findClusters({
 
 test("Docker and Kubernetes clusters are found with their secrets, and other clusters are ignored", () => {
   assert.deepEqual(
-    clusters.map((each) => [each.joinToken, each.platform === "docker" ? each.dockerHost : each.connection.kubeconfig]),
+    clusters.map((each) => [
+      each.joinToken,
+      each.platform === "docker" ? each.dockerHost : each.platform === "kubernetes" && each.connection.kubeconfig,
+    ]),
     [
       ["token", "unix:///d"],
       ["token", "content"],

@@ -5,6 +5,7 @@
 import { isMap } from "@quorumkit/schema";
 import * as z from "zod";
 import { kubernetesConnectionSchema } from "@quorumkit/components/internal/resources/host/inputs/kubernetes.ts";
+import { sshAccessInputs } from "@quorumkit/components/internal/resources/host/inputs/ssh.ts";
 import { memberInput } from "@quorumkit/components/internal/provider/kubernetes/members.ts";
 import { secretSignature, signatureKey } from "@quorumkit/components/internal/provider/core/values.ts";
 
@@ -24,7 +25,15 @@ const dockerCluster = z.object({
   nodes: z.array(z.object({ id: z.string(), address: z.string(), checksum: z.string() })),
 });
 
+const membersType = "quorumkit:cluster:ClusterMembers";
+
 const dockerHost = z.object({ dockerHost: z.string(), stack: z.string() });
+
+const hostsCluster = z.object({
+  cluster: z.string(),
+  joinToken: z.string(),
+  nodes: z.array(z.object({ id: z.string(), address: z.string(), ssh: z.object(sshAccessInputs) })),
+});
 
 /** The recorded state that is needed to reach the members on Kubernetes. */
 export const kubernetesMembers = z.object({
@@ -43,7 +52,12 @@ const kubernetesCluster = kubernetesMembers.extend({
 
 export type DockerCluster = { platform: "docker" } & z.output<typeof dockerCluster> & z.output<typeof dockerHost>;
 export type KubernetesCluster = { platform: "kubernetes" } & z.output<typeof kubernetesCluster>;
-export type DeployedCluster = DockerCluster | KubernetesCluster;
+export interface HostsCluster extends z.output<typeof hostsCluster> {
+  platform: "hosts";
+  /** The members that a failed update has yet to remove. */
+  leaving: z.output<typeof hostsCluster>["nodes"];
+}
+export type DeployedCluster = DockerCluster | KubernetesCluster | HostsCluster;
 
 /** @param exported the output of `pulumi stack export --show-secrets` */
 export function findClusters(exported: unknown): DeployedCluster[] {
@@ -52,7 +66,15 @@ export function findClusters(exported: unknown): DeployedCluster[] {
     if (type === "quorumkit:kubernetes:MembersBefore") {
       return [{ platform: "kubernetes", ...kubernetesCluster.parse(revealSecrets(outputs)) }];
     }
-    if (type !== "quorumkit:cluster:ClusterMembers") return [];
+    // It precedes the members, so it knows a new host even if the update then failed for lack of a quorum.
+    if (type === "quorumkit:cluster:LeaderLast" && parent?.includes("quorumkit:hosts:HostCluster::") === true) {
+      const cluster = hostsCluster.parse(revealSecrets(outputs));
+      const members = resources.find((each) => each.type === membersType && each.parent === parent);
+      const { nodes = [] } = hostsCluster.safeParse(revealSecrets(members?.outputs)).data ?? {};
+      const leaving = nodes.filter(({ id }) => !cluster.nodes.some((node) => node.id === id));
+      return [{ platform: "hosts", ...cluster, leaving }];
+    }
+    if (type !== membersType) return [];
     // Clusters of local processes have the same resource, but no Docker host.
     const host = resources.find((each) => each.type === "quorumkit:docker:DockerHost" && each.parent === parent);
     if (host === undefined) return [];
@@ -65,7 +87,7 @@ export function findClusters(exported: unknown): DeployedCluster[] {
 export function selectCluster(clusters: readonly DeployedCluster[], name: string | undefined): DeployedCluster {
   if (clusters.length === 0) {
     throw new Error(
-      "the stack has no ComposeCluster or KubernetesCluster. For processes and systemd, run `quorumkit-node recover` on the hosts.",
+      "the stack has no ComposeCluster, KubernetesCluster or HostCluster. For a single node or a local cluster, run `quorumkit-node recover` on its host.",
     );
   }
   const [match, ...others] = clusters.filter((each) => name === undefined || getClusterNames(each).includes(name));
@@ -77,9 +99,9 @@ export function selectCluster(clusters: readonly DeployedCluster[], name: string
 
 /** Clusters in different namespaces may have the same name. */
 function getClusterNames(cluster: DeployedCluster): string[] {
-  return cluster.platform === "docker"
-    ? [cluster.cluster]
-    : [cluster.cluster, `${cluster.namespace}/${cluster.cluster}`];
+  return cluster.platform === "kubernetes"
+    ? [cluster.cluster, `${cluster.namespace}/${cluster.cluster}`]
+    : [cluster.cluster];
 }
 
 export function revealSecrets(value: unknown): unknown {

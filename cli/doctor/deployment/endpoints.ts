@@ -184,7 +184,7 @@ function describeUnreachable(
       `npx quorumkit start --stack ${stack} restarts a stopped node. If it runs on a different host, check the firewall or run doctor there`,
     );
   }
-  if (kind === "compose" || responded) {
+  if (kind !== "kubernetes" || responded) {
     return failed(`the load balancer may be down or have no ready node: npx quorumkit recover --stack ${stack}`);
   }
   const fix =

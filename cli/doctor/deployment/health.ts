@@ -18,8 +18,8 @@ export async function checkMembers(
   { client, stack }: CheckContext,
 ): Promise<Finding> {
   const name = "Members";
-  const inContainers = spec.target.kind === "compose" || spec.target.kind === "kubernetes";
-  const fix = `npx quorumkit ${inContainers ? "recover" : "start"} --stack ${stack}`;
+  const isLocal = spec.target.kind === "single-node" || spec.target.kind === "local-cluster";
+  const fix = `npx quorumkit ${isLocal ? "start" : "recover"} --stack ${stack}`;
   try {
     const { leader, members } = await client.json(endpoint, "/api/v1/cluster/health", clusterHealth);
     const unhealthy = members.filter(({ healthy }) => !healthy);

@@ -14,6 +14,7 @@ const targetKinds: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
   "quorumkit:local-cluster:LocalCluster": "local-cluster",
   "quorumkit:compose:ComposeCluster": "compose",
   "quorumkit:kubernetes:KubernetesCluster": "kubernetes",
+  "quorumkit:hosts:HostCluster": "hosts",
 };
 
 const properties = z.record(z.string(), z.unknown()).default({});

@@ -119,6 +119,19 @@ const rules: readonly Rule[] = [
     names: /-(?:prometheus|alertmanager|grafana|node-exporter|nginx-exporter)(?:-service)?$/,
   },
   {
+    kinds: ["quorumkit:ServiceUnit"],
+    names: /-load-balancer-/,
+    update: (paths) =>
+      paths.every((path) =>
+        /^(?:files|secretFiles|ssh|jumpHost|identityFile|knownHostsFile|keepData|startTimeout)/.test(path),
+      )
+        ? undefined
+        : ["restarts-nodes", "Requests fail while these load balancers restart, one at a time"],
+    removal: failedRequests,
+  },
+  // Monitoring and the firewall.
+  { kinds: ["quorumkit:ServiceUnit"] },
+  {
     kinds: ["docker:Volume", ...qualifyKinds("kubernetes", "Namespace PersistentVolumeClaim")],
     update: harmlessIfOnly(/^(?:metadata\.(?:labels|annotations)|spec\.resources)\b/),
   },

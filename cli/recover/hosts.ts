@@ -1,0 +1,80 @@
+/** Recovery operations on Linux hosts, through SSH and systemd. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { shellQuote } from "@quorumkit/schema";
+import { commandFile, unitConfigDirectory, unitName } from "@quorumkit/components/internal/plan/systemd-unit.ts";
+import { buildSshArguments, runRemote, runRemoteOrThrow } from "@quorumkit/components/internal/provider/unit/ssh.ts";
+import type { Platform, WaitOptions } from "./platform.ts";
+import type { HostsCluster } from "./stack-state.ts";
+
+export function hostsPlatform({ nodes, leaving }: HostsCluster, { signal }: WaitOptions): Platform {
+  const getHost = (member: string) => {
+    const node = nodes.find(({ id }) => id === member);
+    if (node === undefined) throw new Error(`the cluster has no member ${member}`);
+    return node.ssh;
+  };
+
+  const run = async (member: string, action: string, script: string): Promise<void> => {
+    await runRemoteOrThrow(getHost(member), `${action} ${member}`, script, undefined, signal);
+  };
+  const systemctl = (member: string, verb: string): string => `systemctl ${verb} ${shellQuote(unitName(member))}`;
+  const onAll = (step: (member: string) => Promise<unknown>) => Promise.all(nodes.map(({ id }) => step(id)));
+
+  const requireUnit = async (member: string): Promise<true> => {
+    await run(member, "checking", `${systemctl(member, "cat")} >/dev/null`).catch((error: unknown) => {
+      const fix =
+        "If the host is lost, replace it in target.hosts.list. Then run `pulumi up`, and this command again. " +
+        "Without a quorum that update fails after it has installed the member.";
+      throw new Error(`${(error as Error).message}\n${fix}`, { cause: error });
+    });
+    return true;
+  };
+
+  /** The command holds a shared lock, so that `stopAll` can wait for one that an interrupted run has left behind. */
+  const exec: Platform["exec"] = async (member, args, output) => {
+    const directory = unitConfigDirectory(member);
+    const words = [
+      "flock",
+      "-s",
+      directory,
+      `${directory}/${commandFile}`,
+      ...args,
+      "--config",
+      `${directory}/node.yaml`,
+    ];
+    const sshArguments = buildSshArguments(getHost(member), words.map(shellQuote).join(" "));
+    const child = spawn("ssh", sshArguments, { stdio: ["ignore", "pipe", "pipe"], signal });
+    child.stdout.setEncoding("utf8").on("data", output.stdout);
+    child.stderr.setEncoding("utf8").on("data", output.stderr);
+    const [code] = (await once(child, "close")) as [number | null];
+    return code ?? 1;
+  };
+
+  return {
+    withNodes: (work) => work(nodes.map((node) => ({ ...node, checksum: "" }))),
+
+    async stopAll() {
+      // A member that cannot be stopped could take part in the old cluster later.
+      await onAll(requireUnit);
+      for (const { id, ssh } of leaving) {
+        if ((await runRemote(ssh, systemctl(id, "is-active"), undefined, signal)).code !== 0) continue;
+        throw new Error(
+          `${id} is no longer listed, but it still runs on ${ssh.host} and may have the newest data. ` +
+            "List it again and run `pulumi up`, or stop its unit to give up its data.",
+        );
+      }
+      await onAll((id) =>
+        run(id, "stopping", `${systemctl(id, "stop")}; flock ${shellQuote(unitConfigDirectory(id))} true`),
+      );
+    },
+
+    async startAll() {
+      await onAll((id) => run(id, "starting", systemctl(id, "start")));
+    },
+
+    restart: (member) => run(member, "restarting", systemctl(member, "restart")),
+    hasVolume: requireUnit,
+    runOneOff: exec,
+    exec,
+  };
+}
