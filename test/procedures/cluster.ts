@@ -75,6 +75,23 @@ export class Cluster {
     return this.members.filter((member) => !excluded.includes(member));
   }
 
+  destroyDisks(members: readonly Member[]): Promise<void> {
+    return destroyDisks(members);
+  }
+
+  async findPid(member: Member): Promise<number | undefined> {
+    return (await listProcesses(member))[0]?.pid;
+  }
+
+  /** Runs a `quorumkit-node` command of the docs, which call the member's config `node.yaml`. */
+  runOnMember({ file }: Member, commands: string): Promise<void> {
+    return this.shell(commands.replace("node.yaml", file));
+  }
+
+  recoverQuorum(survivor: Member): Promise<void> {
+    return this.followRunbook("quorum-lost", [survivor, ...this.others(survivor)]);
+  }
+
   /** Runs commands in the project's directory. All of them must succeed. */
   async shell(commands: string): Promise<void> {
     debug("%s $ %s", new Date().toISOString(), commands.trim());

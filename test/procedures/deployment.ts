@@ -5,7 +5,7 @@ import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { findCommands } from "../support/markdown.ts";
 import { toCleanupScope } from "../support/temporary.ts";
 import { importFixture, type WorkloadFixture } from "../workloads/fixture.ts";
-import { type Cluster, connect, destroyDisks, type Member } from "./cluster.ts";
+import { type Cluster, connect, type Member } from "./cluster.ts";
 import { Load } from "./load.ts";
 import { createOperatorProject } from "./project.ts";
 import { Stack } from "./stack.ts";
@@ -13,17 +13,17 @@ import { Stack } from "./stack.ts";
 /** Enough records that a member needs a while to copy them. */
 export const initialRecords = 40;
 
-export interface Deployment {
-  stack: Stack;
+export interface Deployment<Kind extends Stack = Stack> {
+  stack: Kind;
   fixture: WorkloadFixture;
   load: Load;
 }
 
 /** Returns a system's fixture, and the options for its spec or node config. */
-export async function setUpWorkload(cleanup: AsyncDisposableStack, system: SystemName) {
+export async function setUpWorkload(cleanup: AsyncDisposableStack, system: SystemName, host?: string) {
   const { name } = getWorkload(system);
   const fixture = await importFixture(name);
-  return { fixture, options: { system, [name]: (await fixture.setUp?.(toCleanupScope(cleanup))) ?? {} } };
+  return { fixture, options: { system, [name]: (await fixture.setUp?.(toCleanupScope(cleanup), host)) ?? {} } };
 }
 
 export async function deploy(cleanup: AsyncDisposableStack, system: SystemName, tarball?: string): Promise<Deployment> {
@@ -31,7 +31,13 @@ export async function deploy(cleanup: AsyncDisposableStack, system: SystemName, 
   const project = await createOperatorProject(cleanup, tarball);
   // An operator's shell does not know the engines that `pulumi up` provides.
   Object.assign(project.env, { QUORUMKIT_ETCD: undefined, QUORUMKIT_WEAVIATE: undefined });
-  const stack = cleanup.use(await Stack.init(project, "prod", options, 3));
+  return deployWithData(cleanup.use(await Stack.init(project, "prod", options, 3)), fixture);
+}
+
+export async function deployWithData<Kind extends Stack>(
+  stack: Kind,
+  fixture: WorkloadFixture,
+): Promise<Deployment<Kind>> {
   await stack.edit({ backup: { enabled: true, delta: { interval: "5s" }, drill: { enabled: false } } });
   await stack.shell("pulumi up --skip-preview");
   await saveBackupPassword(stack);
@@ -62,7 +68,7 @@ export async function checkProcedure(
   const lost = await procedure().finally(() => {
     finished.abort();
   });
-  await destroyDisks([lost]);
+  await cluster.destroyDisks([lost]);
   t.diagnostic(`${t.fullName}: longest pause of writes ${(await pause).toFixed(1)} s, ${load.count} records`);
   await load.verify(cluster.others(lost).map(connect));
   await load.write(1);

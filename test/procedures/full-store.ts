@@ -35,7 +35,7 @@ export async function fillStore({ stack, fixture }: Deployment, whileFull?: () =
       return status < 300 || status === 404 || assert.fail(`${status} ${JSON.stringify(body)}`);
     });
   }
-  await stack.shell(findCommands("runbooks/QuotaUsage", "free-space").replace("node.yaml", stack.first.file));
+  await stack.runOnMember(stack.first, findCommands("runbooks/QuotaUsage", "free-space"));
   return stack.findLeader();
 }
 

@@ -4,19 +4,19 @@ import { findCommands } from "../support/markdown.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import type { Random } from "../support/random.ts";
 import { until } from "../support/until.ts";
-import { connect, destroyDisks, listProcesses, type Member } from "./cluster.ts";
+import { connect, type Member } from "./cluster.ts";
 import { type Deployment, saveBackupPassword } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
-import { Stack } from "./stack.ts";
+import type { Stack } from "./stack.ts";
 
-export interface Procedure {
+export interface Procedure<Kind extends Stack = Stack> {
   name: string;
   /** The number of members that it starts with. */
   members: number;
   /** In ms, if the pause of writes must be measured more precisely than by default. */
   writeInterval?: number;
   /** Returns the member that is most likely to have the only copy of something afterwards. */
-  run: (deployment: Deployment, random: Random) => Promise<Member>;
+  run: (deployment: Deployment<Kind>, random: Random) => Promise<Member>;
 }
 
 export const procedures: readonly Procedure[] = [
@@ -35,7 +35,7 @@ export const procedures: readonly Procedure[] = [
 async function replaceTwice({ stack }: Deployment, random: Random): Promise<Member> {
   const kept = random.pick(stack.members);
   for (const member of stack.others(kept)) {
-    await destroyDisks([member]);
+    await stack.destroyDisks([member]);
     await stack.replace(member);
   }
   return kept;
@@ -50,7 +50,7 @@ function rollOut({ stack }: Deployment): Promise<Member> {
 
 /** Runs an update that must restart every member. Returns the new leader. */
 export async function expectRestarts(stack: Stack, changes: Changes): Promise<Member> {
-  const listPids = () => Promise.all(stack.members.map(async (member) => (await listProcesses(member))[0]?.pid));
+  const listPids = () => Promise.all(stack.members.map((member) => stack.findPid(member)));
   const before = await listPids();
   await stack.up(changes);
   assert.ok(
@@ -76,11 +76,10 @@ async function rotateKeys({ stack }: Deployment): Promise<Member> {
   return stack.findLeader();
 }
 
-/** As in docs/restore.md, the clone is a single node. */
 async function clone({ stack, load }: Deployment): Promise<Member> {
   const backedUp = load.count;
   const { from } = await stack.waitForBackup();
-  await using cloned = await Stack.init(stack.project, "clone", stack.workload, 1);
+  await using cloned = await stack.initClone();
   await cloned.edit({ restore: { from } });
   await cloned.shell(findCommands("restore", "pulumi up --stack clone"));
   await load.verify(cloned.members.map(connect), backedUp);
@@ -92,7 +91,7 @@ async function clone({ stack, load }: Deployment): Promise<Member> {
 async function loseAllData({ stack, load }: Deployment, restore: (from: string) => Promise<void>): Promise<Member> {
   const backedUp = load.count;
   const { from } = await stack.waitForBackup();
-  await destroyDisks(stack.members);
+  await stack.destroyDisks(stack.members);
   load.allowLoss(backedUp);
   await restore(from);
   return stack.first;
@@ -109,12 +108,7 @@ function restoreAfterTotalLoss(deployment: Deployment): Promise<Member> {
 }
 
 function restoreInPlace(deployment: Deployment): Promise<Member> {
-  return loseAllData(deployment, () => deployment.stack.shell(getInPlaceRestore()));
-}
-
-/** @param restorePoint options of `restore-data`. The default is the latest state */
-export function getInPlaceRestore(restorePoint = ""): string {
-  return findCommands("restore", "quorumkit-node recover restart").replace(/--at \S+/, restorePoint);
+  return loseAllData(deployment, () => deployment.stack.restoreInPlace());
 }
 
 /** Only the writes that the survivor did not have yet may be lost. A healthy cluster has all copies of the earlier ones. */
@@ -127,8 +121,8 @@ async function recoverQuorum({ stack, load }: Deployment, random: Random): Promi
     60_000,
     async () => (await connect(survivor)("/api/v1/kv?limit=1")).status === 200 || undefined,
   );
-  await destroyDisks(stack.others(survivor));
+  await stack.destroyDisks(stack.others(survivor));
   load.allowLoss(replicated);
-  await stack.followRunbook("quorum-lost", [survivor, ...stack.others(survivor)]);
+  await stack.recoverQuorum(survivor);
   return survivor;
 }

@@ -7,9 +7,11 @@ const files = {
   "package.json": JSON.stringify({ name: "orders", type: "module" }),
   "Pulumi.yaml": "name: orders\nmain: index.ts\nruntime: { name: nodejs, options: { typescript: false } }\n",
   "index.ts": `
-import { loadStack, LocalCluster } from "quorumkit";
+import * as kit from "quorumkit";
 
-export const { address, adminToken, backupPassword } = new LocalCluster("cluster", loadStack());
+const args = kit.loadStack();
+const Cluster = args.target?.kind === "hosts" ? kit.HostCluster : kit.LocalCluster;
+export const { address, adminToken, backupPassword, caCertificate, scrapeConfig, alertRules } = new Cluster("cluster", args);
 `,
 };
 

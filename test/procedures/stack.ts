@@ -7,16 +7,19 @@ import type { TestContext } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { parse, stringify } from "yaml";
 import type { ConsumerProject } from "../support/packed-kit.ts";
+import { findCommands } from "../support/markdown.ts";
 import { freePortBlock } from "../support/ports.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import { apiKey, Cluster, crash, type Member } from "./cluster.ts";
+
+export const apiKeyEntry = { name: "tests", key_hash: hash("sha256", apiKey), permissions: ["*"] };
 
 const portStep = 10;
 const maxMembers = 5;
 
 /** The stacks of docs/restore.md, with the names of their clusters. */
-const clusterNames = { prod: "orders", clone: "orders-clone" };
-type StackName = keyof typeof clusterNames;
+export const clusterNames = { prod: "orders", clone: "orders-clone" };
+export type StackName = keyof typeof clusterNames;
 
 export class Stack extends Cluster {
   /** The options that select and configure the workload. */
@@ -26,7 +29,7 @@ export class Stack extends Cluster {
   readonly #name: StackName;
   readonly #hosts: Member[];
 
-  private constructor(project: ConsumerProject, name: StackName, workload: Changes, port: number) {
+  protected constructor(project: ConsumerProject, name: StackName, workload: Changes, port: number) {
     super(project, []);
     this.workload = workload;
     this.directory = join(project.env["XDG_STATE_HOME"] ?? "", "quorumkit", "orders", name, "cluster");
@@ -43,11 +46,6 @@ export class Stack extends Cluster {
     const port = await freePortBlock(portStep, portStep, maxMembers);
     const stack = new Stack(project, name, workload, port);
     await stack.shell(`pulumi stack init ${name}`);
-    const key = {
-      name: "tests",
-      key_hash: hash("sha256", apiKey),
-      permissions: ["*"],
-    };
     await stack.edit(
       layer(workload, {
         name: clusterNames[name],
@@ -59,12 +57,22 @@ export class Stack extends Cluster {
         api: { port },
         monitoring: { metrics_port: port + 1 },
         p2p: { listen_addr: `/ip4/127.0.0.1/tcp/${port + 2}` },
-        security: { auth: { enabled: true }, api_keys: [key] },
+        security: { auth: { enabled: true }, api_keys: [apiKeyEntry] },
         ...(members > 1 && { consensus: { client_port: port + 3, peer_port: port + 4, quota: "64Mi" } }),
         ...("vectors" in workload && { vectors: { weaviate: { port: port + 5 } } }),
       }),
     );
     return stack;
+  }
+
+  /** As in docs/restore.md, the clone is a single node. */
+  initClone(): Promise<Stack> {
+    return Stack.init(this.project, "clone", this.workload, 1);
+  }
+
+  /** @param restorePoint options of `restore-data`. The default is the latest state */
+  restoreInPlace(restorePoint = ""): Promise<void> {
+    return this.shell(findCommands("restore", "quorumkit-node recover restart").replace(/--at \S+/, restorePoint));
   }
 
   /** Merges changes into the stack file. `undefined` removes an option. */

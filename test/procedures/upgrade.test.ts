@@ -4,7 +4,7 @@ import { destroyDisks } from "./cluster.ts";
 import { checkProcedure, deploy } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
 import { ensureOldPackage } from "./old-release.ts";
-import { expectRestarts, getInPlaceRestore } from "./procedures.ts";
+import { expectRestarts } from "./procedures.ts";
 import { installPackage } from "./project.ts";
 
 for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
@@ -21,7 +21,7 @@ for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
         await destroyDisks(stack.others(lost));
         load.allowLoss(backedUp);
         await checkProcedure(t, stack, load, async () => {
-          await stack.shell(getInPlaceRestore(`--revision ${revision}`));
+          await stack.restoreInPlace(`--revision ${revision}`);
           return stack.first;
         });
       } catch (error) {

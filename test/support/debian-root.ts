@@ -29,7 +29,7 @@ printf '#!/bin/sh\\nexit 101\\n' > usr/sbin/policy-rc.d
 chmod 0755 usr/sbin/policy-rc.d
 export DEBIAN_FRONTEND=noninteractive
 chroot . apt-get -qq update
-chroot . apt-get -qq install --yes --no-install-recommends systemd systemd-sysv dbus openssh-server sudo
+chroot . apt-get -qq install --yes --no-install-recommends systemd systemd-sysv dbus openssh-server sudo nftables
 rm -f usr/sbin/policy-rc.d etc/ssh/ssh_host_* etc/machine-id
 : > etc/machine-id
 # A container cannot load kernel modules.

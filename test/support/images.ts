@@ -227,6 +227,13 @@ async function prepareOllama(imageRoot: string): Promise<void> {
 async function prepareGrafana(imageRoot: string): Promise<void> {
   const program = join(imageRoot, "usr/share/grafana/stand-in.mjs");
   for (const name of ["usr/share/grafana", "usr/local/bin"]) mkdirSync(join(imageRoot, name), { recursive: true });
+  await bundleGrafanaStandIn(program);
+  cpSync(join(root, "node_modules", "node", "bin", "node"), join(imageRoot, "usr/local/bin/node"));
+  const start = "#!/bin/sh\nexec node /usr/share/grafana/stand-in.mjs\n";
+  writeFileSync(join(imageRoot, "run.sh"), start, { mode: 0o755 });
+}
+
+export async function bundleGrafanaStandIn(program: string): Promise<void> {
   await build({
     entryPoints: [grafana],
     outfile: program,
@@ -237,7 +244,4 @@ async function prepareGrafana(imageRoot: string): Promise<void> {
     banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' },
     logLevel: "warning",
   });
-  cpSync(join(root, "node_modules", "node", "bin", "node"), join(imageRoot, "usr/local/bin/node"));
-  const start = "#!/bin/sh\nexec node /usr/share/grafana/stand-in.mjs\n";
-  writeFileSync(join(imageRoot, "run.sh"), start, { mode: 0o755 });
 }

@@ -1,5 +1,6 @@
 /** JSON requests over keep-alive connections. Uses node:http, which leaves the nodes more CPU than fetch does. */
 import { Agent, request } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
 
 export interface JsonRequestOptions {
   method?: string;
@@ -17,6 +18,8 @@ export interface JsonResponse {
 }
 
 const sharedAgent = new Agent({ keepAlive: true });
+/** The CA may change between two requests. Tests of TLS use their own clients. */
+const sharedHttpsAgent = new HttpsAgent({ keepAlive: true, rejectUnauthorized: false });
 
 export class TimeoutError extends Error {
   override readonly name = "TimeoutError";
@@ -24,7 +27,11 @@ export class TimeoutError extends Error {
 
 /** Sends a request and returns the response regardless of its status. Throws if there is no response. */
 export function requestJson(url: string, options: JsonRequestOptions = {}): Promise<JsonResponse> {
-  const { method = "GET", timeout = 10_000, agent = sharedAgent } = options;
+  const {
+    method = "GET",
+    timeout = 10_000,
+    agent = url.startsWith("https:") ? sharedHttpsAgent : sharedAgent,
+  } = options;
   const text = options.body === undefined ? "" : JSON.stringify(options.body);
   const headers = {
     ...(text === "" ? {} : { "content-type": "application/json", "content-length": String(Buffer.byteLength(text)) }),

@@ -1,13 +1,15 @@
 /**
- * A host with real systemd and a real SSH server, built from namespaces on this host. The system's ssh reaches it over a
- * dedicated network. It has no Node.js and nothing from this project.
+ * Hosts with real systemd and a real SSH server, built from namespaces on this host. The system's ssh reaches them over a
+ * dedicated network. They have no Node.js and nothing from this project.
  * Measured (Debian 12, kernel 6.18, cgroup v1, 2 cores): 3 s from nothing until `systemctl is-system-running` reports
  * running over SSH; the root file system is built once, in 32 s. systemd 252 applies every hardening setting of the unit
- * there. Differences from a real host: the kernel is shared, and CAP_SYS_RESOURCE is missing here.
+ * there. Differences from a real host: the kernel, its clock and its page cache are shared, and CAP_SYS_RESOURCE is missing here.
  */
 import { spawn, type ChildProcess } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import {
+  appendFileSync,
   createWriteStream,
   existsSync,
   mkdirSync,
@@ -40,8 +42,18 @@ export interface SystemdHost {
   run: (command: string) => Promise<string>;
   /** Opens a tunnel to a port that listens only on the host's loopback interface. */
   forward: (port: number) => Promise<Tunnel>;
-  /** Shuts the host down and removes all of its resources. */
-  stop: () => Promise<void>;
+  /** Kills all of its processes. Its files stay. */
+  powerOff: () => Promise<void>;
+  powerOn: () => Promise<void>;
+}
+
+export interface HostNetwork extends AsyncDisposable {
+  /** The address at which the hosts reach this one. */
+  ownAddress: string;
+  identityFile: string;
+  knownHostsFile: string;
+  /** @param model a host whose /opt the new one starts with, which saves the uploads */
+  addHost: (model?: SystemdHost) => Promise<SystemdHost>;
 }
 
 /** An SSH tunnel. */
@@ -51,10 +63,15 @@ export interface Tunnel {
   close: () => Promise<void>;
 }
 
-/** SIGRTMIN+3 halts systemd as PID 1. The C library reserves the first two real-time signals. */
-const haltSignal = "RTMIN+3";
+/** Starts a host in its own network. `stop` removes both. */
+export async function startSystemdHost(): Promise<SystemdHost & { stop: () => Promise<void> }> {
+  await using cleanup = new AsyncDisposableStack();
+  const host = await cleanup.use(await createHostNetwork()).addHost();
+  const resources = cleanup.move();
+  return { ...host, stop: () => resources.disposeAsync() };
+}
 
-export async function startSystemdHost(): Promise<SystemdHost> {
+export async function createHostNetwork(): Promise<HostNetwork> {
   if (process.platform !== "linux" || process.getuid?.() !== 0) {
     throw new Error(
       "a host in namespaces needs Linux and root: run the tests as root, or in a container with --privileged",
@@ -62,22 +79,50 @@ export async function startSystemdHost(): Promise<SystemdHost> {
   }
   await ensureDebianPackages(["openssh-client", "iproute2", "util-linux"]);
   const root = await provideHostRoot();
-  const folder = temporaryFolder();
-  const booted = await boot(folder.path, root);
-  const stop = async () => {
-    await halt(booted);
-    folder[Symbol.dispose]();
+  await using cleanup = new AsyncDisposableStack();
+  const { path } = cleanup.use(temporaryFolder());
+  const files = { identityFile: join(path, "identity"), knownHostsFile: join(path, "known_hosts") };
+  await createKey(files.identityFile);
+  const { bridge, prefix } = await createBridge();
+  cleanup.defer(async () => {
+    await run("ip", ["link", "delete", bridge]);
+  });
+  await run("ip", ["address", "add", `${prefix}.1/24`, "dev", bridge]);
+  await run("ip", ["link", "set", bridge, "up"]);
+  const resources = cleanup.move();
+  let last = 1;
+
+  const addHost = async (model?: SystemdHost): Promise<SystemdHost> => {
+    const address = `${prefix}.${++last}`;
+    const folder = join(path, address);
+    await prepare(join(folder, "machine"), address, files);
+    const programs = join(path, model?.address ?? address, "machine", "upper", "opt");
+    if (existsSync(programs)) await run("cp", ["-al", programs, join(folder, "machine", "upper")]);
+    const ssh = createSshClient(address, files);
+    let booted: BootedHost | undefined;
+    const powerOff = async (): Promise<void> => {
+      if (booted !== undefined) await kill(booted);
+      booted = undefined;
+    };
+    const powerOn = async (): Promise<void> => {
+      booted = await boot(folder, root);
+      try {
+        await connect(booted.pid, bridge, address);
+        await waitForBoot(ssh);
+      } catch (error) {
+        const console = readFileSync(join(folder, "console"), "utf8").slice(-4000);
+        throw new Error(`the systemd host did not start; its console:\n${console}`, { cause: error });
+      }
+    };
+    resources.defer(powerOff);
+    await powerOn();
+    return { address, sshPort: 22, ...files, ...ssh, powerOff, powerOn };
   };
-  try {
-    const address = await connect(booted.pid);
-    const host = await connectSsh(folder.path, address);
-    return { ...host, stop };
-  } catch (error) {
-    const console = readFileSync(join(folder.path, "console"), "utf8").slice(-4000);
-    await stop();
-    throw new Error(`the systemd host did not start; its console:\n${console}`, { cause: error });
-  }
+  return { ownAddress: `${prefix}.1`, ...files, addHost, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
+
+type KeyFiles = Pick<SystemdHost, "identityFile" | "knownHostsFile">;
+type SshClient = Pick<SystemdHost, "attempt" | "run" | "forward">;
 
 interface BootedHost {
   unshare: ChildProcess;
@@ -87,9 +132,8 @@ interface BootedHost {
 }
 
 async function boot(folder: string, root: string): Promise<BootedHost> {
-  const cgroup = `quorumkit-test-${process.pid}`;
+  const cgroup = `quorumkit-test-${randomUUID()}`;
   const work = join(folder, "machine");
-  await prepare(folder, work);
   const namespaces = ["--fork", "--pid", "--mount", "--net", "--uts", "--ipc", "--cgroup", "--kill-child=KILL"];
   const scripts = import.meta.dirname;
   // The host dies with this process, however the process exits.
@@ -116,66 +160,66 @@ function findInitProcess(parent: number): number | undefined {
   return found === undefined ? undefined : Number(found);
 }
 
+function createKey(file: string): Promise<string> {
+  return run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", "", "-f", file]);
+}
+
 /** Writes the host-specific files: its hostname, its host key and the client's authorized key. */
-async function prepare(folder: string, work: string): Promise<void> {
+async function prepare(work: string, address: string, { identityFile, knownHostsFile }: KeyFiles): Promise<void> {
   const etc = join(work, "upper", "etc");
   const ssh = join(work, "upper", "root", ".ssh");
   mkdirSync(join(etc, "ssh"), { recursive: true });
   mkdirSync(ssh, { recursive: true, mode: 0o700 });
   writeFileSync(join(etc, "hostname"), "systemd-host\n");
   writeFileSync(join(etc, "hosts"), "127.0.0.1 localhost systemd-host\n::1 localhost\n");
-  const key = (file: string) => run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", "", "-f", file]);
-  await Promise.all([key(join(etc, "ssh", "ssh_host_ed25519_key")), key(join(folder, "identity"))]);
-  writeFileSync(join(ssh, "authorized_keys"), readFileSync(join(folder, "identity.pub")), { mode: 0o600 });
+  const hostKey = join(etc, "ssh", "ssh_host_ed25519_key");
+  await createKey(hostKey);
+  appendFileSync(knownHostsFile, `${address} ${readFileSync(`${hostKey}.pub`, "utf8")}`);
+  writeFileSync(join(ssh, "authorized_keys"), readFileSync(`${identityFile}.pub`), { mode: 0o600 });
 }
 
-/** Connects the new host's network to the outer network, and returns its address. */
-async function connect(pid: number): Promise<string> {
-  const { near, far } = freeNetwork();
+/** Connects the new host to the bridge. It keeps its MAC address across reboots, as a real host does. */
+async function connect(pid: number, bridge: string, address: string): Promise<void> {
   const link = `qk${pid}`;
-  await run("ip", ["link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", String(pid)]);
-  await run("ip", ["address", "add", `${near}/30`, "dev", link]);
-  await run("ip", ["link", "set", link, "up"]);
+  const mac = ["02", "00", ...address.split(".").map((part) => Number(part).toString(16))].join(":");
+  await run("ip", ["link", "add", link, "type", "veth", "peer", "name", "eth0", "address", mac, "netns", String(pid)]);
+  await run("ip", ["link", "set", link, "master", bridge, "up"]);
   const inside = (...args: string[]) => run("nsenter", ["--target", String(pid), "--net", "ip", ...args]);
   await inside("link", "set", "lo", "up");
-  await inside("address", "add", `${far}/30`, "dev", "eth0");
+  await inside("address", "add", `${address}/24`, "dev", "eth0");
   await inside("link", "set", "eth0", "up");
-  return far;
 }
 
-/** Picks two addresses for a dedicated link from the range reserved for test networks (RFC 2544). */
-function freeNetwork(): { near: string; far: string } {
-  const taken = new Set(
-    Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map(({ address }) => address)),
-  );
+/** Picks a /24 from the range reserved for test networks (RFC 2544). The name of its bridge reserves it. */
+async function createBridge(): Promise<{ bridge: string; prefix: string }> {
+  const taken = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map(({ address }) => address));
+  let error = "";
   for (let third = 0; third < 256; third++) {
-    const near = `198.18.${third}.1`;
-    if (!taken.has(near)) return { near, far: `198.18.${third}.2` };
+    const [bridge, prefix, mac] = [`qkhosts${third}`, `198.18.${third}`, `02:00:00:00:${third.toString(16)}:1`];
+    if (taken.includes(`${prefix}.1`)) continue;
+    const { code, stderr } = await tryRun("ip", ["link", "add", "name", bridge, "address", mac, "type", "bridge"]);
+    if (code === 0) return { bridge, prefix };
+    error = stderr;
   }
-  throw new Error("no free network in 198.18.0.0/16");
+  throw new Error(`no free network in 198.18.0.0/16: ${error}`);
 }
 
-async function connectSsh(folder: string, address: string): Promise<Omit<SystemdHost, "stop">> {
-  const identityFile = join(folder, "identity");
-  const knownHostsFile = join(folder, "known_hosts");
-  const hostKey = readFileSync(join(folder, "machine", "upper", "etc", "ssh", "ssh_host_ed25519_key.pub"), "utf8");
-  writeFileSync(knownHostsFile, `${address} ${hostKey}`);
+function createSshClient(address: string, { identityFile, knownHostsFile }: KeyFiles): SshClient {
   const options = [
     "BatchMode=yes",
     "StrictHostKeyChecking=yes",
-    "ConnectTimeout=5",
+    "ConnectTimeout=15",
     `UserKnownHostsFile=${knownHostsFile}`,
   ];
   const args = [...options.flatMap((option) => ["-o", option]), "-i", identityFile, "-l", "root", address];
-  const host = {
-    address,
-    sshPort: 22,
-    identityFile,
-    knownHostsFile,
-    attempt: (command: string) => tryRun("ssh", [...args, command]),
-    run: (command: string) => run("ssh", [...args, command]),
-    forward: (port: number) => openTunnel(args, port),
+  return {
+    attempt: (command) => tryRun("ssh", [...args, command]),
+    run: (command) => run("ssh", [...args, command]),
+    forward: (port) => openTunnel(args, port),
   };
+}
+
+async function waitForBoot(host: SshClient): Promise<void> {
   await until("ssh reaches the host", 60_000, async () => {
     const { code, stderr } = await host.attempt("true");
     if (code !== 0) throw new Error(stderr);
@@ -185,7 +229,6 @@ async function connectSsh(folder: string, address: string): Promise<Omit<Systemd
   if (state.stdout.trim() !== "running") {
     throw new Error(`systemd is ${state.stdout.trim()}:\n${await host.run("systemctl --failed --no-pager")}`);
   }
-  return host;
 }
 
 async function openTunnel(args: readonly string[], port: number): Promise<Tunnel> {
@@ -210,12 +253,12 @@ async function accepts(port: number): Promise<true> {
   return true;
 }
 
-async function halt({ unshare, pid, cgroup }: BootedHost): Promise<void> {
+async function kill({ unshare, pid, cgroup }: BootedHost): Promise<void> {
   const exited = unshare.exitCode === null && unshare.signalCode === null ? once(unshare, "close") : undefined;
-  await tryRun("kill", ["-s", haltSignal, String(pid)]);
-  const timer = setTimeout(() => unshare.kill("SIGKILL"), 30_000);
+  // The link goes first, because a host without power does not reset its connections.
+  await tryRun("ip", ["link", "delete", `qk${pid}`]);
+  await tryRun("kill", ["-s", "KILL", String(pid)]);
   await exited;
-  clearTimeout(timer);
   for (const hierarchy of [
     "/sys/fs/cgroup",
     ...readdirSync("/sys/fs/cgroup").map((name) => join("/sys/fs/cgroup", name)),

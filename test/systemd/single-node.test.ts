@@ -8,7 +8,7 @@ import { createProject, type Project } from "../support/pulumi-project.ts";
 import { run } from "../support/command.ts";
 import { createNodeClient, type NodeClient } from "../support/node-client.ts";
 import { until } from "../support/until.ts";
-import { startSystemdHost, type SystemdHost, type Tunnel } from "./host.ts";
+import { startSystemdHost, type Tunnel } from "./host.ts";
 
 const name = "remote";
 const unit = "quorumkit-orders-1.service";
@@ -16,7 +16,7 @@ const unitFile = `/etc/systemd/system/${unit}`;
 const configFile = "/etc/quorumkit/orders-1/node.yaml";
 const token = "an-admin-token-that-is-long-enough-for-it";
 const resources = new AsyncDisposableStack();
-let host: SystemdHost;
+let host: Awaited<ReturnType<typeof startSystemdHost>>;
 let project: Project;
 let stack: Stack;
 let tunnel: Tunnel;

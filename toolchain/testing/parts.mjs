@@ -234,6 +234,11 @@ export const parts = {
       ...["docker.io", "debootstrap", "docker-registry"],
     ],
   },
+  hosts: {
+    folders: ["components/targets/hosts", "cli/recover/hosts.ts", "docs/quickstart/hosts.md", "docs/hosts.md"],
+    needs: ["pulumi", "etcd", "weaviate", "ollama", "versitygw"],
+    debian: ["curl", "debootstrap", "iproute2", "jq", "openssh-client", "procps", "util-linux"],
+  },
   systemd: {
     folders: ["components/targets/single-node", "components/resources/host", "components/provider/unit"],
     needs: ["pulumi", "versitygw"],

@@ -1,5 +1,6 @@
 /** The pinned tools that only tests run. The modules under `go/` build them if no release can be downloaded. */
 import { fileURLToPath } from "node:url";
+import { prometheusRelease } from "../installer/host-programs.mjs";
 import { githubRelease, linuxRelease } from "../installer/releases.mjs";
 import { pulumiDependencies } from "../installer/tools.mjs";
 
@@ -282,8 +283,7 @@ export const jaegerTool = {
 
 /** The Prometheus of the default image, and its promtool. @type {Tool} */
 export const prometheusTool = {
-  name: "prometheus",
-  version: "3.13.5",
+  ...prometheusRelease,
   builds: ["prometheus", "promtool"].map((binary) => ({
     binary,
     folder: goModule("prometheus"),
@@ -293,10 +293,6 @@ export const prometheusTool = {
     tags: ["remove_all_sd", "enable_dns_sd"],
     unoptimized: ["k8s.io/...", "github.com/aws/...", "github.com/Azure/..."],
   })),
-  // prometheus/promu: `cmd/tarball.go` and `cmd/checksum.go`.
-  release: linuxRelease((version, arch) =>
-    githubRelease("prometheus/prometheus", version, `prometheus-${version}.linux-${arch}.tar.gz`, "sha256sums.txt"),
-  ),
   install: "https://github.com/prometheus/prometheus/releases/tag/v3.13.5",
 };
 

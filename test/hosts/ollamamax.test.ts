@@ -1,0 +1,3 @@
+import { defineHostTests } from "./suite.ts";
+
+defineHostTests("ollamamax");

@@ -1,0 +1,101 @@
+/** Takes a system on three hosts through the shared procedures, and through the failures of hosts. */
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import type { SystemName } from "@quorumkit/schema";
+import { connect, type Member } from "../procedures/cluster.ts";
+import { type Deployment, deployWithData, setUpWorkload } from "../procedures/deployment.ts";
+import { type Procedure, procedures } from "../procedures/procedures.ts";
+import { defineProcedures } from "../procedures/suite.ts";
+import { until } from "../support/until.ts";
+import { startS3Server } from "../support/versitygw.ts";
+import { createHostNetwork } from "../systemd/host.ts";
+import { bucket, createHostsProject, HostStack } from "./stack.ts";
+
+type HostDeployment = Deployment<HostStack>;
+
+export function defineHostTests(system: SystemName): void {
+  describe(system, () => {
+    defineProcedures((cleanup) => deploy(cleanup, system), [...hostProcedures, ...procedures]);
+  });
+}
+
+async function deploy(cleanup: AsyncDisposableStack, system: SystemName): Promise<HostDeployment> {
+  const network = cleanup.use(await createHostNetwork());
+  const { fixture, options } = await setUpWorkload(cleanup, system, network.ownAddress);
+  const s3 = cleanup.adopt(await startS3Server({ host: network.ownAddress }), ({ stop }) => stop());
+  await s3.createBucket(bucket);
+  const { accessKeyId, secretAccessKey } = s3.owner;
+  const credentials = { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
+  const backup = { storage: { type: "s3", bucket, endpoint: s3.url, region: "us-east-1", ...credentials } };
+  // Weaviate has the most ports. Without a firewall, the other systems take less time.
+  const target = { hosts: { firewall: { enabled: system === "grape" } } };
+  const stack = await HostStack.create(await createHostsProject(cleanup), network, { ...options, backup, target });
+  return deployWithData(stack, fixture);
+}
+
+const hostProcedures: readonly Procedure<HostStack>[] = [
+  { name: "reboot the leader's host, and then all hosts", members: 3, run: reboot },
+  { name: "partition the leader's host", members: 3, run: partition },
+  { name: "replace a dead host", members: 3, run: replaceDeadHost },
+  { name: "add and remove a gateway", members: 3, run: addGateway },
+];
+
+/** The suite's own writer is running. */
+async function waitForWrites(load: HostDeployment["load"]): Promise<void> {
+  const before = load.count;
+  await until("the other members accept writes", 90_000, () => Promise.resolve(load.count > before + 1 || undefined));
+}
+
+async function reboot({ stack, load }: HostDeployment): Promise<Member> {
+  const leader = await stack.findLeader();
+  for (const members of [[leader], stack.members]) {
+    const hosts = members.map((member) => stack.getHost(member));
+    await Promise.all(hosts.map((host) => host.powerOff()));
+    if (members.length === 1) await waitForWrites(load);
+    await Promise.all(hosts.map((host) => host.powerOn()));
+    await stack.waitUntilHealthy();
+  }
+  await stack.shell("pulumi preview --expect-no-changes");
+  return leader;
+}
+
+async function partition({ stack, load }: HostDeployment): Promise<Member> {
+  const leader = await stack.findLeader();
+  const others = stack.others(leader).map((member) => stack.getHost(member).address);
+  const drop = (hook: string, field: string) =>
+    `chain ${hook} { type filter hook ${hook} priority -1; ip ${field} { ${others.join(", ")} } drop; }`;
+  const host = stack.getHost(leader);
+  await host.run(`nft 'table ip partition { ${drop("input", "saddr")}; ${drop("output", "daddr")}; }'`);
+  await until("the partitioned member rejects writes", 60_000, async () => {
+    const { status } = await connect(leader)("/api/v1/kv/partitioned", { method: "PUT", body: true });
+    return status === 503 || undefined;
+  });
+  await waitForWrites(load);
+  await host.run("nft delete table ip partition");
+  await stack.waitUntilHealthy();
+  return stack.others(leader)[0] ?? assert.fail();
+}
+
+/** The first new host takes over the name of the dead one, and the second has its own. */
+async function replaceDeadHost({ stack }: HostDeployment): Promise<Member> {
+  for (const index of [0, 1]) {
+    const dead = stack.list[index] ?? assert.fail();
+    await dead.host.powerOff();
+    const added = await stack.takeHost();
+    await stack.setHosts(stack.list.with(index, index === 0 ? { ...added, name: dead.name } : added));
+    await stack.up({});
+  }
+  return stack.members[2] ?? assert.fail();
+}
+
+async function addGateway({ stack, load }: HostDeployment): Promise<Member> {
+  const [members, gateway] = [stack.list, { ...(await stack.takeHost()), roles: ["gateway"] }];
+  await stack.setHosts([...members, gateway]);
+  await stack.up({});
+  await load.verify([connect(stack.toNode(gateway))]);
+  await stack.setHosts(members);
+  await stack.up({});
+  assert.equal(await gateway.host.run("ls /etc/systemd/system /opt | grep quorumkit; nft list tables"), "");
+  await gateway.host.powerOff();
+  return stack.findLeader();
+}
