@@ -278,13 +278,13 @@ test("a wrong port, host key or client key is reported, and changes nothing", as
     [{ ssh_port: 2 }, /Connection refused[^]*target\.single_node\.systemd\.[^]*ssh_port/],
     [
       { known_hosts_file: wrongHosts },
-      /[Hh]ost key verification failed[^]*target\.single_node\.systemd\.known_hosts_file/,
+      /[Hh]ost key verification failed[^]*the target's known_hosts_file/,
     ],
     [
       { known_hosts_file: "/dev/null" },
-      /[Hh]ost key verification failed[^]*target\.single_node\.systemd\.known_hosts_file/,
+      /[Hh]ost key verification failed[^]*the target's known_hosts_file/,
     ],
-    [{ identity_file: wrongKey }, /Permission denied[^]*target\.single_node\.systemd\.[^]*identity_file/],
+    [{ identity_file: wrongKey }, /Permission denied[^]*the target's ssh_user and identity_file/],
   ];
   for (const [systemd, message] of cases) {
     assert.match(await failingUp({ monitoring: { metrics_port: 9292 }, systemd }), message);
