@@ -120,6 +120,19 @@ test("a wrong value is reported if validation has to wait for a secret", async (
   assert.doesNotMatch(stdout + stderr, /secret-admin-token|^\s+at .*\.[cm]?js:\d+/m);
 });
 
+test("a YAML program lists hosts whose addresses are outputs", async () => {
+  await using project = await createProject("examples/yaml", installation);
+  const list = [{ name: "a", address: "${unknown.token}", roles: ["member", "load-balancer"] }];
+  const properties = { name: "orders", system: "coordinator", target: { kind: "hosts", hosts: { list } } };
+  const resources = {
+    unknown: { type: "quorumkit:security:RandomToken" },
+    orders: { type: "quorumkit:hosts:HostCluster", properties },
+  };
+  const program = { name: "yaml", runtime: "yaml", packages: { quorumkit: providerPath }, resources };
+  await project.edit("Pulumi.yaml", () => JSON.stringify(program));
+  assert.match(await project.succeed("preview"), /HostCluster orders create[^]*NodeUnit orders-unit-a create/);
+});
+
 interface Step {
   urn: string;
   newState: { parent?: string; provider?: string; protect?: boolean; inputs?: unknown };
