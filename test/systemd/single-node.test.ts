@@ -275,15 +275,9 @@ test("a wrong port, host key or client key is reported, and changes nothing", as
   const [, kind, key] = (await run("ssh-keygen", ["-y", "-f", wrongKey])).replace(/^/, `${host.address} `).split(" ");
   writeFileSync(wrongHosts, `${host.address} ${kind ?? ""} ${key ?? ""}\n`);
   const cases: [Record<string, unknown>, RegExp][] = [
-    [{ ssh_port: 2 }, /Connection refused[^]*target\.single_node\.systemd\.[^]*ssh_port/],
-    [
-      { known_hosts_file: wrongHosts },
-      /[Hh]ost key verification failed[^]*the target's known_hosts_file/,
-    ],
-    [
-      { known_hosts_file: "/dev/null" },
-      /[Hh]ost key verification failed[^]*the target's known_hosts_file/,
-    ],
+    [{ ssh_port: 2 }, /Connection refused[^]*its address and ssh_port/],
+    [{ known_hosts_file: wrongHosts }, /[Hh]ost key verification failed[^]*the target's known_hosts_file/],
+    [{ known_hosts_file: "/dev/null" }, /[Hh]ost key verification failed[^]*the target's known_hosts_file/],
     [{ identity_file: wrongKey }, /Permission denied[^]*the target's ssh_user and identity_file/],
   ];
   for (const [systemd, message] of cases) {
