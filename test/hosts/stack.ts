@@ -59,7 +59,8 @@ export class HostStack extends Stack {
       known_hosts_file: network.knownHostsFile,
       firewall: { enabled: true, allow: [`${network.ownAddress}/32`] },
       start_timeout: "3m",
-      keep_data: name === "prod",
+      // Models are kept by default, and they are in the data directory.
+      keep_data: name === "prod" || "inference" in options,
     };
     const own = {
       name: clusterNames[name],
