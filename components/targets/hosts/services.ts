@@ -2,7 +2,6 @@
 import { posix } from "node:path";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { fileNames } from "../../plan/clustered.ts";
-import { bracketIpv6 } from "../../plan/endpoints.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import { formatValue, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
@@ -76,7 +75,7 @@ function usesIssuedApiCertificates({ api, p2p }: ClusterSpec): boolean {
 export function getScrapeTargets(spec: ClusterSpec, { nodes }: Plan): ClusterTargets {
   const enabled = getEnabledServices(spec);
   const on = (hosts: readonly Host[], port: number) =>
-    hosts.map(({ name, address }) => ({ id: name, address: `${bracketIpv6(address)}:${port}` }));
+    hosts.map(({ name, address }) => ({ id: name, address: `${address}:${port}` }));
   const local = (name: "prometheus" | "alertmanager") =>
     enabled[name] === true ? { [name]: `127.0.0.1:${spec.observability[name].port}` } : {};
   const balancers = listHosts(spec, "load-balancer");
