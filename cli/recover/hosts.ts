@@ -2,7 +2,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { shellQuote } from "@quorumkit/schema";
-import { commandFile, unitConfigDirectory, unitName } from "@quorumkit/components/internal/plan/systemd-unit.ts";
+import {
+  commandFile,
+  configFileName,
+  unitConfigDirectory,
+  unitName,
+} from "@quorumkit/components/internal/plan/systemd-unit.ts";
 import { buildSshArguments, runRemote, runRemoteOrThrow } from "@quorumkit/components/internal/provider/unit/ssh.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
 import type { HostsCluster } from "./stack-state.ts";
@@ -40,7 +45,7 @@ export function hostsPlatform({ nodes, leaving }: HostsCluster, { signal }: Wait
       `${directory}/${commandFile}`,
       ...args,
       "--config",
-      `${directory}/node.yaml`,
+      `${directory}/${configFileName}`,
     ];
     const sshArguments = buildSshArguments(getHost(member), words.map(shellQuote).join(" "));
     const child = spawn("ssh", sshArguments, { stdio: ["ignore", "pipe", "pipe"], signal });

@@ -30,6 +30,8 @@ export interface UnitOptions extends Omit<ServiceUnitOptions, "description" | "c
   configFile: string;
 }
 
+export const configFileName = "node.yaml";
+
 /** A script in a node's config directory that runs `quorumkit-node` as the unit does. */
 export const commandFile = "quorumkit-node";
 

@@ -5,14 +5,13 @@
 import { restartChecksum } from "@quorumkit/schema";
 import * as z from "zod";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { revisionSetting } from "../../plan/systemd-unit.ts";
+import { configFileName, revisionSetting } from "../../plan/systemd-unit.ts";
 import { leaderLastInputs } from "../../resources/host/inputs/cluster.ts";
 import { inspectContainer } from "../docker/docker-cli.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
 import { parseConfig } from "../node/config-file.ts";
 import { findNodes } from "../process/process-table.ts";
-import { configFileName } from "../unit/inputs.ts";
 import { inspectUnit } from "../unit/remote-unit.ts";
 import type { SshTarget } from "../unit/ssh.ts";
 import { createHandler } from "../core/create-handler.ts";

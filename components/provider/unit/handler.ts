@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { admissionFile, nodeUnitInputs, nodeUnitOutputs } from "../../resources/host/inputs/nodes.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { commandFile, getNodeBinary, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { commandFile, configFileName, getNodeBinary, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
 import { Claims, isOwnedBy, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
@@ -31,7 +31,7 @@ import { locateRuntime } from "../process/programs.ts";
 import { requireQuorumWithout } from "../process/quorum.ts";
 import { createHandler } from "../core/create-handler.ts";
 import { getBundle, type Bundle } from "./bundle.ts";
-import { configFileName, createDirectoriesScript, type NodeUnitInputs, renderNodeUnit } from "./inputs.ts";
+import { createDirectoriesScript, type NodeUnitInputs, renderNodeUnit } from "./inputs.ts";
 import { install } from "./install.ts";
 import { fetchRemoteReadiness } from "./remote-http.ts";
 import {

@@ -3,14 +3,12 @@ import { dirname, join } from "node:path";
 import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import * as z from "zod";
 import { backupFolder, copyDirectories } from "../../plan/backups.ts";
-import { getNodeBinary, renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { configFileName, getNodeBinary, renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { admissionFile, nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import type { Bundle } from "./bundle.ts";
 import { getRuntimeDirectory, listPrograms } from "./install.ts";
 
 export type NodeUnitInputs = z.output<typeof nodeUnitInputs>;
-
-export const configFileName = "node.yaml";
 
 /** Returns a PATH with these directories before systemd's default. */
 export function formatPath(directories: readonly string[]): string {

@@ -1,7 +1,7 @@
 /** Inspects, writes, starts and removes a systemd unit and its files, entirely over SSH. */
 import { join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
-import { unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { configFileName, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import type { Context } from "../core/handler.ts";
 import { createOwnerRecord, isOwnedBy, ownerFile, parseOwner } from "../core/ownership.ts";
 import { requireDedicatedDirectory } from "../node/data-directory.ts";
@@ -172,6 +172,6 @@ export async function readJournal(target: SshTarget, name: string): Promise<stri
 function removeUnlessUsed(directory: string): string {
   const escaped = directory.replace(/\/+$/, "").replace(/[\\^$.*+?()[{|]/g, "\\$&");
   const pattern = shellQuote(`: ["']?${escaped}([/"']|$)`);
-  const isUsed = `grep -qsE -- ${pattern} ${unitConfigDirectory("*")}/node.yaml`;
+  const isUsed = `grep -qsE -- ${pattern} ${unitConfigDirectory("*")}/${configFileName}`;
   return `${isUsed} || rm -rf --one-file-system -- ${shellQuote(directory)}`;
 }
