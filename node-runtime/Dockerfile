@@ -1,14 +1,14 @@
 # The images of quorumkit: `node` with etcd and Weaviate, and `load-balancer` with nginx. `npx quorumkit images` makes both; it puts
 # together what they are built from (toolchain/image/context.ts) and runs, for each of them:
 #
-#   docker build --target node -t quorumkit/node:0.2.0 dist/image
+#   docker build --target node -t quorumkit/node:0.3.0 dist/image
 #
 # Both run as an account without rights, on a read-only root. The node needs a config at /etc/quorumkit/node.yaml and a
 # volume at the data directory which that names. A coordinator, for example:
 #
 #   docker run --read-only --tmpfs /tmp --cap-drop ALL --security-opt no-new-privileges \
 #     -v "$PWD/node.yaml:/etc/quorumkit/node.yaml:ro" -v orders-data:/var/lib/coordinator -p 127.0.0.1:8080:8080 \
-#     quorumkit/node:0.2.0
+#     quorumkit/node:0.3.0
 #
 # Both are reproducible: the same context on the same base gives the same layers. Files are put together in folders of
 # earlier stages, where they get fixed owners, modes and times, and an image is made of nothing but those folders. The

@@ -1,2 +1,2 @@
 /** The version of quorumkit: of its package, provider and images. */
-export const version = "0.2.0";
+export const version = "0.3.0";

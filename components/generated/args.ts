@@ -71,7 +71,7 @@ export interface TargetSingleNodeArgs {
 
 /** Runs the node as a container on a Docker host, using @pulumi/docker. */
 export interface TargetSingleNodeContainerArgs {
-  /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.2.0". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.3.0". Apply mode: rolling. Since 0.1.0. */
   image?: string;
   /** Host address on which the node's API is published. A non-loopback address enables authentication and TLS, unless security.auth or api.tls overrides that. Default: "127.0.0.1". Apply mode: rolling. Since 0.1.0. */
   publishAddress?: string;
@@ -117,7 +117,7 @@ export interface TargetLocalClusterArgs {
 
 /** Deploys a cluster and its supporting services as containers on one Docker host. */
 export interface TargetComposeArgs {
-  /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.2.0". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.3.0". Apply mode: rolling. Since 0.1.0. */
   image?: string;
   /** Docker endpoint, in the format of DOCKER_HOST. It must be on the local host. Default: "unix:///var/run/docker.sock". Apply mode: migrate. Since 0.1.0. */
   dockerHost?: string;
@@ -153,7 +153,7 @@ export interface TargetKubernetesArgs {
   serviceAccount?: string;
   /** Name of an existing Secret that has the join token under the key `join-token`. If unset, one is created. Apply mode: rolling. Since 0.1.0. */
   joinTokenSecret?: string;
-  /** Container image of the nodes. Default: "quorumkit/node:0.2.0". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the nodes. Default: "quorumkit/node:0.3.0". Apply mode: rolling. Since 0.1.0. */
   image?: string;
   /** Image pull policy of the pods. Default: "IfNotPresent". Apply mode: rolling. Since 0.1.0. */
   imagePullPolicy?: "IfNotPresent" | "Always" | "Never";
@@ -1970,7 +1970,7 @@ export interface LoadBalancerArgs {
   enabled?: Input<boolean>;
   /** Type of the Kubernetes Service that clients use. Only on target compose or kubernetes or hosts. Default: "LoadBalancer". Apply mode: hot. Since 0.1.0. */
   serviceType?: Input<"ClusterIP" | "NodePort" | "LoadBalancer">;
-  /** Container image of the load balancer. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "quorumkit/load-balancer:0.2.0". Apply mode: rolling. Since 0.1.0. */
+  /** Container image of the load balancer. It must be on the host or in a registry that the host can reach. Only on target compose or kubernetes or hosts. Default: "quorumkit/load-balancer:0.3.0". Apply mode: rolling. Since 0.1.0. */
   image?: Input<string>;
   /** Load balancing strategy. `adaptive` spreads reads by measured latency, and sends them to the gateways if there are any. Only on target compose or kubernetes or hosts. Default: "least_connections". Apply mode: hot. Since 0.1.0. */
   strategy?: Input<"least_connections" | "round_robin" | "ip_hash" | "consistent_hash" | "adaptive">;
