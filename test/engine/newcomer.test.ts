@@ -15,6 +15,7 @@ import { copyCheckout } from "../support/packed-kit.ts";
 
 const home = await mkdtemp(join(tmpdir(), "quorumkit-newcomer-"));
 const clone = join(home, "quorumkit");
+const stackFile = join(clone, "stacks", "Pulumi.dev.yaml");
 const env = {
   ...process.env,
   HOME: home,
@@ -44,7 +45,6 @@ after(async () => {
 async function createClone(): Promise<void> {
   await copyCheckout(clone);
   const [apiPort, metricsPort] = await freePorts(2);
-  const stackFile = join(clone, "stacks", "Pulumi.dev.yaml");
   const stack = parseDocument(await readFile(stackFile, "utf8"));
   stack.setIn(["config", "quorumkit:cluster", "api", "port"], apiPort);
   stack.setIn(["config", "quorumkit:cluster", "monitoring", "metrics_port"], metricsPort);
@@ -71,7 +71,9 @@ async function call(address: string, path: string, body?: unknown): Promise<unkn
 
 test("a new user starts a node, keeps a task through kill -9, and stops the node", async () => {
   await createClone();
+  const stackBefore = await readFile(stackFile, "utf8");
   const started = await npm("start");
+  assert.equal(await readFile(stackFile, "utf8"), stackBefore);
   const address = /^ {2}address +(\S+)$/m.exec(started)?.[1];
   const tryIt = /^ {2}try it +(.+)$/m.exec(started)?.[1];
   const data = /\(the data stays in (\S+)\)/.exec(started)?.[1];
@@ -99,6 +101,7 @@ test("a new user starts a node, keeps a task through kill -9, and stops the node
   const stopped = await npm("run", "stop");
   assert.match(stopped, new RegExp(`Its data is kept in ${data}`));
   assert.deepEqual(await findNodes(nodeFile), []);
+  assert.equal(await readFile(stackFile, "utf8"), stackBefore);
   await assert.rejects(fetch(address));
   assert.ok((await stat(join(data, "store", "store.sqlite"))).size > 0);
 });

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // `npx pulumi …`: runs the installed, downloaded or built Pulumi CLI in the environment that the stacks need.
+import { join } from "node:path";
 import process from "node:process";
 import { prepareBackend } from "../installer/backend.mjs";
 import { root, toolEnvironment } from "../installer/environment.mjs";
@@ -7,6 +8,7 @@ import { runMain } from "../installer/problem.mjs";
 import { capture, runInForeground } from "../installer/process.mjs";
 import { findProject, getStackNeeds } from "../installer/project.mjs";
 import { ensureTools } from "../installer/provide.mjs";
+import { trackSalts } from "./stack-files.mjs";
 
 /** Commands that need no backend, or that select one. */
 const backendlessCommands = new Set([
@@ -49,6 +51,7 @@ await runMain(async () => {
 
   const command = args.find((arg) => !arg.startsWith("-"));
   const project = findProject(process.cwd()) ?? root;
+  if (project === root) process.once("exit", trackSalts(join(root, "stacks")));
   let tools = await ensureTools();
   let backend = {};
   if (command && !backendlessCommands.has(command) && !args.includes("--help") && !args.includes("-h")) {

@@ -1,7 +1,10 @@
 // `npm start`: from a fresh clone to a running node.
+import { join } from "node:path";
+import process from "node:process";
 import { root } from "../installer/environment.mjs";
 import { runCommand } from "./options.mjs";
 import { ensurePackages } from "./packages.mjs";
+import { trackSalts } from "./stack-files.mjs";
 import { checkStackFile } from "../installer/project.mjs";
 import { startStack } from "../installer/stack.mjs";
 
@@ -23,6 +26,7 @@ const options = /** @type {const} */ ({
 await runCommand({ name: "npm start", help, options }, async ({ stack, json, yes }) => {
   checkStackFile(stack, root);
   await ensurePackages();
+  process.once("exit", trackSalts(join(root, "stacks")));
   const stop = stack === "dev" ? "npm run stop" : `npm run stop -- --stack ${stack}`;
   console.log(await startStack({ project: root, stack, stop, pulumiCommand: "npx pulumi", json, yes }));
   return 0;

@@ -1,7 +1,10 @@
 // `npm run stop`: destroys the stack that `npm start` deployed.
+import { join } from "node:path";
+import process from "node:process";
 import { root } from "../installer/environment.mjs";
 import { runCommand } from "./options.mjs";
 import { ensurePackages } from "./packages.mjs";
+import { trackSalts } from "./stack-files.mjs";
 import { stopStack } from "../installer/stack.mjs";
 
 const help = `npm run stop [-- options]: runs \`pulumi destroy\` for one stack.
@@ -20,6 +23,7 @@ const options = /** @type {const} */ ({
 
 await runCommand({ name: "npm run stop", help, options }, async ({ stack, yes }) => {
   await ensurePackages();
+  process.once("exit", trackSalts(join(root, "stacks")));
   const start = stack === "dev" ? "npm start" : `npm start -- --stack ${stack}`;
   console.log(await stopStack({ project: root, stack, start, yes }));
   return 0;
