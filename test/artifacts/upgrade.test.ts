@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
-import { ensureOldPackage } from "../procedures/old-release.ts";
+import { ensureOldPackage } from "../upgrade/old-release.ts";
 import { run } from "../support/command.ts";
 import { spawnNode } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";

@@ -4,7 +4,7 @@ import { symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { ensureOldPackage } from "../procedures/old-release.ts";
+import { ensureOldPackage } from "../upgrade/old-release.ts";
 import { run } from "../support/command.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";

@@ -108,7 +108,6 @@ export const parts = {
     needs: ["pulumi", "etcd", "weaviate"],
     debian: ["curl", "iproute2"],
     ownNetwork: true,
-    prepare: "test/procedures/old-release.ts",
   },
   sequences: {
     folders: ["test/procedures/sequences"],
@@ -120,7 +119,7 @@ export const parts = {
     folders: ["node-runtime/workloads/tasks", "schema/workloads/tasks", "docs/workers.md", "docs/task-management.md"],
     needs: ["etcd"],
     debian: ["curl", "jq"],
-    prepare: "test/procedures/old-release.ts",
+    prepare: "test/upgrade/old-release.ts",
   },
   inference: {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
@@ -176,13 +175,21 @@ export const parts = {
     ],
     needs: ["pulumi", "etcd", "language-hosts"],
   },
-  // Builds an earlier release, so it needs the git history.
+  // Both build an earlier release, so they need the git history.
   upgrade: {
     folders: [
       "components/targets/local-cluster",
       "components/provider/process",
       "node-runtime/backup/repository/record.ts",
     ],
+    needs: ["pulumi", "etcd", "weaviate"],
+    debian: ["curl", "iproute2"],
+    ownNetwork: true,
+    prepare: "test/upgrade/old-release.ts",
+  },
+  // Runs the documented `npm install`, so it needs the network.
+  "upgrade-from-0.1": {
+    folders: ["test/upgrade/from-0.1.test.ts", "docs/upgrading.md"],
     needs: ["pulumi", "etcd", "versitygw"],
   },
   // The validators must not reach AWS.

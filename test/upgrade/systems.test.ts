@@ -1,11 +1,11 @@
 /** The systems move from a release that does not report missing copies to this checkout. */
 import { describe, test } from "node:test";
-import { destroyDisks } from "./cluster.ts";
-import { checkProcedure, deploy } from "./deployment.ts";
-import { fillStore } from "./full-store.ts";
+import { destroyDisks } from "../procedures/cluster.ts";
+import { checkProcedure, deploy } from "../procedures/deployment.ts";
+import { fillStore } from "../procedures/full-store.ts";
 import { ensureOldPackage } from "./old-release.ts";
-import { expectRestarts } from "./procedures.ts";
-import { installPackage } from "./project.ts";
+import { expectRestarts } from "../procedures/procedures.ts";
+import { installPackage } from "../procedures/project.ts";
 
 for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
   describe(system, () => {

@@ -9,11 +9,11 @@ import { toChunks } from "../../node-runtime/workloads/vectors/chunks.ts";
 import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
 import { timed, until } from "../support/until.ts";
 import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
-import { apiKey, listProcesses, type Member } from "./cluster.ts";
+import { apiKey, listProcesses, type Member } from "../procedures/cluster.ts";
 import { ensureOldPackage } from "./old-release.ts";
-import { expectRestarts } from "./procedures.ts";
-import { createOperatorProject, installPackage } from "./project.ts";
-import { Stack } from "./stack.ts";
+import { expectRestarts } from "../procedures/procedures.ts";
+import { createOperatorProject, installPackage } from "../procedures/project.ts";
+import { Stack } from "../procedures/stack.ts";
 
 const dimension = 32;
 const footers = 500;

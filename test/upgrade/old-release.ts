@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { run } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
-import { ensureReleasedPackage, extractCommit } from "../upgrade/released-package.ts";
+import { ensureReleasedPackage, extractCommit } from "./released-package.ts";
 
 const commit = "e01566e1917596378fbe75f417d8af6d11fdf806";
 
