@@ -16,7 +16,6 @@ import {
   getShape,
   sectionDetails,
 } from "../kit/walk.ts";
-import { firstRelease } from "./json-schema.ts";
 
 /** Returns the content of `components/generated/args.ts`. */
 export function componentArgs(cluster: z.ZodObject): string {
@@ -119,7 +118,7 @@ export function describeArg(field: z.core.$ZodType): string | undefined {
     `Apply mode: ${details.apply}.`,
     details.secret === true ? "Secret." : "",
     details.decides?.length ? `Must not be an Output on: ${details.decides.join(", ")}.` : "",
-    `Since ${details.since ?? firstRelease}.`,
+    details.since === undefined ? "" : `Since ${details.since}.`,
   ].filter((fact) => fact !== "");
   return `${describeOption(details)} ${sentences.join(" ")}`;
 }

@@ -53,7 +53,7 @@ function annotations(schema: z.core.$ZodType): JsonSchema {
   if (details !== undefined) {
     result.description = describeOption(details);
     result[keywords.apply] = details.apply;
-    result[keywords.since] = details.since ?? firstRelease;
+    if (details.since !== undefined) result[keywords.since] = details.since;
     if (details.unit !== undefined) result[keywords.unit] = details.unit;
     if (details.secret === true) {
       result[keywords.secret] = true;
@@ -65,9 +65,6 @@ function annotations(schema: z.core.$ZodType): JsonSchema {
     Object.assign(result, { deprecated: true, deprecationMessage: result.description, doNotSuggest: true });
   return result;
 }
-
-/** The default for `since`. */
-export const firstRelease = "0.1.0";
 
 /** Converts property names to snake_case and removes the empty defaults of sections. */
 function toSnakeCaseSchema(value: unknown): unknown {

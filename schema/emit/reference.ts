@@ -13,7 +13,6 @@ import {
   type OptionNode,
 } from "../kit/walk.ts";
 import type { Rule } from "../rules/rule.ts";
-import { firstRelease } from "./json-schema.ts";
 
 const notice = "<!-- Generated from schema/ by `npm run generate`. Edit the schema, not this page. -->\n\n";
 
@@ -45,14 +44,14 @@ function optionTable(options: readonly OptionNode[]): string {
 }
 
 function factsText(option: OptionNode): string {
-  const { unit, apply, secret, env = [], since = firstRelease } = option.details;
+  const { unit, apply, secret, env = [], since = "" } = option.details;
   const facts = {
     Type: typeOf(option.schema),
     Range: rangeText(option),
     Unit: unit ?? "",
     "Apply mode": apply,
     Environment: env.map((name) => `\`${name}\``).join(", "),
-    Since: since === firstRelease ? "" : since,
+    Since: since,
   };
   const sentences = Object.entries(facts).flatMap(([name, value]) => (value === "" ? [] : [`_${name}:_ ${value}.`]));
   return [...sentences, ...(secret === true ? [bold("Secret.")] : [])].join(" ");

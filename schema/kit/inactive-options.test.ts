@@ -61,7 +61,7 @@ test("warns about service options on targets without services, and still applies
   const observability = { grafana: { port: 3333 } };
   assert.deepEqual(
     spec({ observability }).warnings.map(({ message }) => message),
-    ["observability.grafana.port has no effect on target single-node: only compose or kubernetes or hosts uses it"],
+    ["observability.grafana.port has no effect on target single-node: only compose, kubernetes or hosts uses it"],
   );
   assert.deepEqual(spec({ observability, target: { kind: "compose" } }).warnings, []);
   const open = { api: { host: "0.0.0.0", tls: { enabled: false } }, security: { auth: { enabled: false } } };

@@ -21,6 +21,8 @@ import {
 
 type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked" | "deletesData">;
 
+const joinAlternatives = (names: readonly string[]): string => names.join(", ").replace(/, (?=[^,]*$)/, " or ");
+
 /** Returns the description of an option or section with its status notes, which `emphasize` may format. */
 export function describeOption(
   { description, retired, onlyOn, onlyChecked, deletesData }: Described,
@@ -28,7 +30,7 @@ export function describeOption(
 ): string {
   if (retired !== undefined) return describeRetirement(retired);
   const notes = [
-    onlyOn && `Only on target ${toTargetList(onlyOn).join(" or ")}.`,
+    onlyOn && `Only on target ${joinAlternatives(toTargetList(onlyOn))}.`,
     onlyOn === undefined && onlyChecked && "Used only for validation.",
     deletesData && `Deletes data if ${deletesData.when}: ${deletesData.what}.`,
   ];
@@ -162,7 +164,7 @@ function createWarning(
     retired === undefined
       ? [
           "other-target",
-          `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} uses ${them}`,
+          `${have} no effect on target ${String(target)}: only ${joinAlternatives(toTargetList(onlyOn))} uses ${them}`,
         ]
       : ["retired", `${are} retired, and ${have} no effect: ${retired.reason}`];
   // Pulumi shows only the message of a warning.
