@@ -33,7 +33,10 @@ test("prints the stack file, and reports separately how each key was converted",
   assert.deepEqual(parse(out), {
     config: { "quorumkit:cluster": { name: "models", system: "ollamamax", placement: { region: "us-west-2" } } },
   });
-  assert.match(errors, /^import-config: dropped: node\.id: .* \(docs\/migration\.md: import\.node-identity\)$/m);
+  assert.match(
+    errors,
+    /^import-config: dropped: node\.id: .* \(docs\/reference\/import-messages\.md: import\.node-identity\)$/m,
+  );
 });
 
 test("prints no stack file for a rejected file, and uses the exit code of quorumkit-node", async () => {

@@ -237,7 +237,10 @@ test("import-config prints a stack file and how each key was converted", async (
       },
     },
   });
-  assert.match(err, /^quorumkit-node: dropped: node\.id: .* \(docs\/migration\.md: import\.node-identity\)$/m);
+  assert.match(
+    err,
+    /^quorumkit-node: dropped: node\.id: .* \(docs\/reference\/import-messages\.md: import\.node-identity\)$/m,
+  );
 });
 
 test("import-config rejects an invalid file with the reason and prints no stack file", async (t) => {

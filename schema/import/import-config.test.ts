@@ -22,7 +22,7 @@ const read = (name: string) => readFileSync(new URL(name, directory), "utf8");
 const rulings = readRulings();
 
 function readRulings(): string[] {
-  const page = readFileSync(new URL("../../docs/migration.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/reference/import-messages.md", import.meta.url), "utf8");
   return [...page.matchAll(/^- `([a-z]+\.[a-z0-9_-]+)`: \S/gm)].map(([, id]) => id ?? "");
 }
 
@@ -128,7 +128,7 @@ for (const [name, reasons] of Object.entries(rejected)) {
   });
 }
 
-test("every ruling that an import cites exists in docs/migration.md", () => {
+test("every ruling that an import cites exists in docs/reference/import-messages.md", () => {
   const outcomes = names.map((name) => importConfig(read(name), accepted[name]?.options ?? {}));
   const named = [
     ...outcomes.flatMap(({ notes, problems }) => [...notes, ...problems].map(({ ruling }) => ruling)),
@@ -168,7 +168,7 @@ test("every table maps to existing options", () => {
   }
 });
 
-test("docs/migration.md has exactly one entry for each ruling in the importers' sources", () => {
+test("docs/reference/import-messages.md has exactly one entry for each ruling in the importers' sources", () => {
   const sources = readdirSync(new URL(".", import.meta.url))
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
     .map((name) => readFileSync(new URL(name, import.meta.url), "utf8"));

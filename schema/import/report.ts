@@ -45,5 +45,5 @@ function describeNote({ from, to, reason, ruling }: ImportNote): string {
 }
 
 function rulingText(ruling: string | undefined): string {
-  return ruling === undefined ? "" : ` (docs/migration.md: ${ruling})`;
+  return ruling === undefined ? "" : ` (docs/reference/import-messages.md: ${ruling})`;
 }

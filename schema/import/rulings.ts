@@ -1,4 +1,4 @@
-/** Maps validation rules to the entries of docs/migration.md that explain their problems in imported files. */
+/** Maps validation rules to the entries of docs/reference/import-messages.md that explain their problems in imported files. */
 
 export const rulingsByRule: Readonly<Record<string, string>> = {
   "members-odd": "coordinator.even_cluster_on_add",

@@ -21,7 +21,7 @@ export interface ImportNote {
   to?: string;
   /** The reason, as a sentence. */
   reason: string;
-  /** The related entry in docs/migration.md. Every `dropped` note has one. */
+  /** The related entry in docs/reference/import-messages.md. Every `dropped` note has one. */
   ruling?: string;
 }
 
@@ -29,7 +29,7 @@ export interface ImportNote {
 export interface ImportProblem extends Problem {
   /** Path in the spec, if spec validation found the problem. */
   option?: string;
-  /** The entry in docs/migration.md that gives the reason. */
+  /** The entry in docs/reference/import-messages.md that gives the reason. */
   ruling?: string;
 }
 
