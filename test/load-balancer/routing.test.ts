@@ -8,11 +8,11 @@ const quick = { health_check: { interval: "250ms", timeout: "250ms" }, rate_limi
 /** Only the first health check runs, so only nginx notices what a test does to a node. */
 const singleCheck = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
-/** On two busy cores, a first check can take too long. */
+/** On two busy cores, a first check can take too long. nginx then gets the node only with a later reload. */
 async function allReady(balanced: RunningBalancer, nodes: readonly StubNode[]): Promise<void> {
   for (const { id } of nodes) {
     await until(`${id} is ready`, 10_000, async () =>
-      (await balanced.metric(`load_balancer_backend_ready{node_id="${id}"}`)) === 1 ? true : undefined,
+      (await respondingNode(`${balanced.url}/api/v1/kv/a`)) === id ? true : undefined,
     );
   }
 }
