@@ -20,7 +20,12 @@ import { GrapeCluster } from "../vectors/grape-cluster.ts";
 import { python } from "./python.ts";
 
 const key = "the-key-of-the-qdrant-clients-0123456789";
-const security = { auth: { enabled: true }, api_keys: [{ name: "app", key, permissions: ["writer"] }] };
+const notesKey = "the-key-of-the-collection-notes-0123456789";
+const apiKeys = [
+  { name: "app", key, permissions: ["writer"] },
+  { name: "notes-app", key: notesKey, permissions: ["writer"], collections: ["notes"] },
+];
+const security = { auth: { enabled: true }, api_keys: apiKeys };
 
 async function testClients(t: TestContext, url: string, certificate?: string): Promise<void> {
   const ollama = await MockOllama.start({ models: [{ name: "all-minilm:latest" }] });
@@ -39,12 +44,13 @@ async function testClients(t: TestContext, url: string, certificate?: string): P
 
   await t.test("the examples of docs/grape.md", async () => {
     const [, program = ""] = /^```python\n(.*?)^```$/ms.exec(readFileSync(join(root, "docs/grape.md"), "utf8")) ?? [];
-    const { code, stdout, stderr } = await tryRun(python, ["-c", program], options);
+    const limited = { ...options, env: { ...env, QDRANT_API_KEY: notesKey } };
+    const { code, stdout, stderr } = await tryRun(python, ["-c", program], limited);
     assert.equal(code, 0, stderr);
     assert.equal(stdout, "Sourdough rises overnight\n");
     assert.doesNotMatch(stderr, /version/);
-    const step = readSteps("docs/grape.md").find(({ heading }) => heading === "Examples");
-    const output = await run("bash", ["-e", "-o", "pipefail", "-c", step?.commands ?? "false"], options);
+    const step = readSteps("docs/grape.md").find(({ heading }) => heading === "LangChain with Grape");
+    const output = await run("bash", ["-e", "-o", "pipefail", "-c", step?.commands ?? "false"], limited);
     assert.ok(matchesOutput(step?.output ?? "", output), output);
   });
   for (const program of ["langchain_start.py", "llamaindex_start.py"]) {
