@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
-import { findCommands } from "../support/markdown.ts";
+import { readSteps } from "../support/markdown.ts";
 import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
 import { apiKey, connect } from "./cluster.ts";
 import { deploy } from "./deployment.ts";
@@ -24,14 +24,8 @@ test("one collection is restored from a clone, and the others keep their later w
 
   const clone = cleanup.use(await Stack.init(stack.project, "clone", stack.workload, 1));
   await clone.edit({ restore: { from, revision }, security: undefined });
-  await stack.shell(`
-    ${findCommands("restore", "pulumi up --stack clone")}
-    CLONE=$(pulumi stack output --stack clone address)
-    ADDRESS=$(pulumi stack output --stack prod address)
-    TOKEN=$(pulumi stack output --stack prod --show-secrets adminToken)
-    ${findCommands("restore", "docs-restored/import")}
-    ${findCommands("restore", '"docs": "docs-restored"')}
-    pulumi destroy --stack clone --yes`);
+  const steps = readSteps("docs/restore.md").filter(({ heading }) => heading === "Restore one Grape collection");
+  await stack.shell(steps.map(({ commands }) => commands).join(""));
 
   assert.deepEqual((await list())["documents"], before["documents"]);
   assert.deepEqual(await client.searchIds({ collection: "docs", vector: documentOf(7).vector, top_k: 1 }), ["d7"]);
