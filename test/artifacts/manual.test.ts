@@ -1,13 +1,14 @@
-/** Runs the code blocks of docs/maif-clients.md against a node with TLS and authentication. Docker and Ollama have their own tests. */
+/** Runs the code blocks of docs/maif.md and docs/maif-clients.md. Docker and Ollama have their own tests. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { parse } from "yaml";
 import { ensureCosign, ensureHelm } from "../../toolchain/testing/needs.mjs";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";
 import { run } from "../support/command.ts";
-import { findCommands } from "../support/markdown.ts";
+import { findCommands, readSteps } from "../support/markdown.ts";
 import { freePorts } from "../support/ports.ts";
 import { startRegistry } from "../support/registry.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -23,18 +24,20 @@ const report = "the report\n";
 const documented = (part: string): string => findCommands("maif-clients", part);
 
 /**
- * Starts a node, and returns a shell in an empty home directory. Each script begins with the page's first block, for which
- * `pulumi` is a stand-in.
+ * Starts a node with TLS and authentication, and returns a shell in an empty home directory. Each script begins with the first
+ * block of docs/maif-clients.md, for which `pulumi` is a stand-in.
  */
-async function setUp(t: TestContext) {
+async function setUp(
+  t: TestContext,
+  apiKey: object = { name: "ci", permissions: ["artifacts:pull", "artifacts:push"] },
+) {
   const [tlsPort = 0, closedPort = 0] = await freePorts(2);
   const files = await writeCertificate(await createTestCa(), folderFor(t), "node-1", "127.0.0.1");
   const tls = { enabled: true, cert_file: files.certificate, key_file: files.key };
-  const ci = { name: "ci", key, permissions: ["artifacts:pull", "artifacts:push"] };
   await startSingleNode(t, {
     // The readiness check of the test uses the plain port.
     api: { tls, tls_port: tlsPort, plain_http: "serve" },
-    security: { auth: { enabled: true }, api_keys: [ci] },
+    security: { auth: { enabled: true }, api_keys: [{ ...apiKey, key }] },
   });
 
   const client = createClient(t, "bash");
@@ -53,7 +56,8 @@ async function setUp(t: TestContext) {
     NO_PROXY: "127.0.0.1,localhost",
   };
   const pulumi = `pulumi() {
-    case "$3" in
+    case "\${3-$1}" in
+      up) ;;
       address) echo https://127.0.0.1:${tlsPort} ;;
       apiKeys) echo '${JSON.stringify({ ci: key })}' ;;
       caCertificate) cat '${files.authority}' ;;
@@ -82,6 +86,22 @@ function cosignCommand(action: "sign" | "verify", option: string): string {
 }
 
 const asTag = "--new-bundle-format=false";
+
+test("a file that curl pushes can be pulled with curl and oras", async (t) => {
+  const { shell, read } = await setUp(t);
+  const open = await startSingleNode(t);
+  await shell(findCommands("maif", "oras pull").replaceAll("127.0.0.1:8080", open));
+  assert.deepEqual([await read("downloaded.txt"), await read("pulled/report.txt")], [report, report]);
+});
+
+test("a push-only token can push, but not delete", async (t) => {
+  const spec = /^```yaml\n(security:.*?)^```$/ms.exec(await readFile(join(root, "docs/maif.md"), "utf8"))?.[1];
+  const { security } = parse(spec ?? assert.fail("the page has no API key")) as { security: { api_keys: [object] } };
+  const { shell, listVersions } = await setUp(t, security.api_keys[0]);
+  const steps = readSteps("docs/maif.md").filter(({ heading }) => heading === "Create a push-only token");
+  assert.equal(await shell(steps.map(({ commands }) => commands).join("")), steps.at(-1)?.output);
+  assert.deepEqual(await listVersions("team/notes"), [["v1"]]);
+});
 
 test("podman", async (t) => {
   const { client, folder, shell, listVersions } = await setUp(t);
@@ -143,14 +163,14 @@ test("moving in keeps digests, platforms and both kinds of signatures, and can b
   const old = (await startRegistry(resources)).replace("127.0.0.1", "localhost");
   const digest = await writeImageLayout(client);
   await shell(`
-    ${documented("oras push")}
     oras cp --from-oci-layout image:v1 ${old}/team/nested/app:v1
     oras push ${old}/report:v1 report.txt
     cosign generate-key-pair
     IMAGE=${old}/team/nested/app@${digest}
     ${cosignCommand("sign", "")}
     ${cosignCommand("sign", asTag)}`);
-  const moveIn = () => shell(`OLD_REGISTRY=${old}\n${documented("$OLD_REGISTRY")}`);
+  const variables = `OLD_REGISTRY=${old} OLD_USER=admin OLD_PASSWORD=password`;
+  const moveIn = () => shell([variables, documented("$OLD_USER"), documented("oras repo ls")].join("\n"));
 
   await moveIn();
   await shell(`oras tag ${old}/team/nested/app:v1 v2`);
