@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { metricsOf, systemNames, systems, type SystemName } from "@quorumkit/schema";
+import { getUntimedRoutes } from "@quorumkit/schema/internal/workloads.ts";
 import type { Panel, RowPanel } from "@grafana/grafana-foundation-sdk/dashboard";
 import { alertSeries, dashboardsFor, datasourceUid, listQueries, type Dashboard } from "./index.ts";
 import { knownMetrics, resultLabels } from "../alerts/testing/expression.ts";
@@ -41,6 +42,13 @@ for (const system of systemNames) {
           }
         }
       }
+    });
+
+    it("exclude long polls from the cluster's request latency, as the alert does", () => {
+      const queries = getQueries(dashboards.slice(0, 1)).filter(({ title }) => title === "Request latency");
+      assert.equal(queries.length, 3);
+      const matcher = `route!~${JSON.stringify(getUntimedRoutes(system))}`;
+      for (const { expression } of queries) assert.ok(expression.includes(matcher), expression);
     });
 
     it("give every panel a description and a unit", () => {

@@ -21,7 +21,7 @@ import {
   sum,
   sumBy,
 } from "../kit/query.ts";
-import { serverErrorStatus } from "../kit/requests.ts";
+import { serverErrorStatus, timedRequests } from "../kit/requests.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 
 export function clusterDashboard(context: DashboardContext): DashboardDefinition {
@@ -106,7 +106,12 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, select
   };
 }
 
-function requestRow({ metrics: { node }, select: { nodes, selected }, alerts: { thresholds } }: DashboardContext): Row {
+function requestRow({
+  system,
+  metrics: { node },
+  select: { nodes, selected },
+  alerts: { thresholds },
+}: DashboardContext): Row {
   const limit = toSeconds(thresholds.requestLatency);
   const byRoute = sum(rate(nodes(node.requests)), "method", "route");
   const errorsByRoute = sum(rate(nodes(node.requests, { status: serverErrorStatus })), "method", "route");
@@ -128,7 +133,7 @@ function requestRow({ metrics: { node }, select: { nodes, selected }, alerts: { 
       timeSeries("Request latency", {
         description: "Time from the request headers to the end of the response, excluding streams and long polls.",
         unit: units.seconds,
-        queries: percentiles(node.requestDuration, nodes),
+        queries: percentiles(node.requestDuration, (metric) => nodes(metric, timedRequests(system))),
         thresholds: badFrom(limit),
         alerts: ["HighLatency"],
       }),
