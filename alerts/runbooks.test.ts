@@ -28,6 +28,15 @@ const severities = Map.groupBy(
   ({ name }) => name,
 );
 
+/** The metrics and recording rules of each system. */
+const seriesBySystem = systemNames.map((system) => {
+  const known = knownMetrics(system);
+  for (const rule of alertRules(sampleInput(system)).flatMap(({ rules }) => rules)) {
+    if ("record" in rule) known.set(rule.record, resultLabels(rule.expression, known) ?? new Set());
+  }
+  return { system, known };
+});
+
 const sections = ["Meaning", "Impact", "Diagnosis", "Mitigation", "What not to do"];
 
 /** Returns the text of each section by title. */
@@ -88,12 +97,7 @@ for (const { name, text } of pages) {
 
     test("has only valid Prometheus queries", () => {
       for (const query of blocks(text, "promql").flatMap((block) => block.trim().split("\n"))) {
-        const errors = systemNames.map((system) => {
-          const input = sampleInput(system);
-          const known = knownMetrics(system);
-          for (const rule of alertRules(input).flatMap(({ rules }) => rules)) {
-            if ("record" in rule) known.set(rule.record, resultLabels(rule.expression, known) ?? new Set());
-          }
+        const errors = seriesBySystem.map(({ system, known }) => {
           try {
             resultLabels(query.replaceAll("PREFIX_", systems[system].metricPrefix), known);
             return undefined;

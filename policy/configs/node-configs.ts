@@ -1,7 +1,6 @@
 /** Finds the node configs that a stack creates, in any kind of resource, and validates them. Pure. */
 import {
   camelCase,
-  canonicalJson,
   isMap,
   layer,
   listOptions,
@@ -49,7 +48,7 @@ const validationCache = new Map<string, ConfigValidation>();
 
 /** Validates a config against the schema. Results are cached, because every policy needs a part of the same result. */
 export function validateConfig({ wire, unknown }: DiscoveredConfig): ConfigValidation {
-  const key = canonicalJson({ wire, unknown });
+  const key = JSON.stringify({ wire, unknown });
   const known = validationCache.get(key);
   if (known !== undefined) return known;
   const { value, errors, warnings } = readNodeConfig(wire);

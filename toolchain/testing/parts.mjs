@@ -312,7 +312,8 @@ export function listSteps(root) {
         { name: "lint", command: ["oxlint/bin/oxlint"] },
         { name: "knip", command: ["knip/bin/knip.js", "--no-progress"] },
       ],
-      [{ name: "unit", files: listTestFiles(root).unit, concurrency: 2, timeoutSeconds: 300, sharesProcesses: true }],
+      // One process more than a small host has cores, because many tests wait for the disk or for timers.
+      [{ name: "unit", files: listTestFiles(root).unit, concurrency: 3, timeoutSeconds: 300, sharesProcesses: true }],
     ],
     smoke: {
       name: "smoke",
