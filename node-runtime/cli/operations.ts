@@ -111,7 +111,11 @@ export function addRestoreCommands(program: Command, output: Output): void {
     .addOption(new Option("--revision <number>", "restore to this revision").argParser(parseRevision).conflicts("at"))
     .option(...timeline)
     .option(...copied)
-    .option("--force", "move existing data aside, and allow backups of other clusters", false)
+    .option(
+      "--force",
+      "move existing data aside, allow backups of other clusters, and skip the check for running members",
+      false,
+    )
     .action(async (options: RestoreDataCommand) => (await import("./restore.ts")).restoreDataCommand(options, output));
 
   const drill = addCommand(program, "drill", {

@@ -28,7 +28,7 @@ export type Keyspace = RegionalKeyspace | ReplicatedKeyspace;
 
 /**
  * Bulk data: the files in `<data directory>/<name>` of a member. A restore is consistent with the keys only if the workload
- * follows the rules in docs/backups.md, "Datasets".
+ * follows the rules in docs/workloads.md, "Rules for workload authors".
  */
 export type Dataset = {
   name: string;
