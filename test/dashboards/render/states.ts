@@ -5,6 +5,9 @@ import type { PanelData, TimeRange } from "./data.ts";
 import { noData } from "./stats.ts";
 import { escape } from "./text.ts";
 
+/** The width of a time label in pixels. A label that does not fit is omitted. */
+const labelWidth = 50;
+
 const left = 76;
 const bottom = 22;
 
@@ -35,9 +38,9 @@ export function states(data: PanelData, box: { width: number; height: number }, 
     });
     return `<text x="${left - 8}" y="${(y + rowHeight * 0.4 + 4).toFixed(1)}" text-anchor="end">${escape(name)}</text>${parts.join("")}`;
   });
-  const times = timeTicks(start, end, Math.floor(box.width / 90)).map(
-    (at) => `<text x="${x(at).toFixed(1)}" y="${height - 5}" text-anchor="middle">${formatClock(at)}</text>`,
-  );
+  const times = timeTicks(start, end, Math.floor(box.width / 90))
+    .filter((at) => x(at) + labelWidth / 2 <= box.width)
+    .map((at) => `<text x="${x(at).toFixed(1)}" y="${height - 5}" text-anchor="middle">${formatClock(at)}</text>`);
   const legend = [...seen].map(([text, color]) => `<span><i style="background:${color}"></i>${escape(text)}</span>`);
   return `<svg width="${box.width}" height="${height}">${[...bands, ...times].join("")}</svg><div class="states">${legend.join("")}</div>`;
 }
