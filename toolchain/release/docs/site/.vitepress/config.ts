@@ -74,11 +74,13 @@ export default defineConfig({
   themeConfig: {
     search: { provider: "local", options: { detailedView: true } },
     outline: [2, 3],
-    sidebar: readIndex(docs).map(({ title, pages }) => ({
-      text: title,
-      collapsed: false,
-      items: pages.map(toSidebarItem),
-    })),
+    sidebar: readIndex(docs)
+      .filter(({ pages }) => pages.length > 0)
+      .map(({ title, pages }) => ({
+        text: title,
+        collapsed: false,
+        items: pages.map(toSidebarItem),
+      })),
   },
   buildEnd({ outDir, site }) {
     for (const file of globSync("*.json", { cwd: docs })) cpSync(join(docs, file), join(outDir, file));
