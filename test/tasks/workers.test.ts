@@ -11,6 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { call, startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
 import { requestJson } from "../support/json-request.ts";
+import { matchesOutput, parseSteps } from "../support/markdown.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -36,12 +37,14 @@ test("the commands of docs/task-management.md succeed", async (t) => {
   const node = await startTestNode(t);
   const text = await readFile(new URL("../../docs/task-management.md", import.meta.url), "utf8");
   const commands = [...text.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map((match) => match[1]).join("");
-  await promisify(execFile)("bash", [
+  const { stdout } = await promisify(execFile)("bash", [
     "-euo",
     "pipefail",
     "-c",
     commands.replaceAll("localhost:8080", new URL(node.url).host),
   ]);
+  const step = parseSteps(text).find(({ heading }) => heading === "Delay a task");
+  assert.ok(step?.output && matchesOutput(`${step.output}...`, stdout), stdout);
   const { body } = await call(node.url, "/api/task-types/email");
   assert.partialDeepStrictEqual(body, { counts: { pending: 2, scheduled: 2 }, concurrency: 10, paused: false });
 });
