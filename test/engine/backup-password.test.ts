@@ -6,6 +6,8 @@ import { test } from "node:test";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { allEntries, folderSettings } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { findCredentialUrns } from "../../toolchain/installer/stack.mjs";
+import { run } from "../support/command.ts";
+import { findCommands } from "../support/markdown.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { createProject } from "../support/pulumi-project.ts";
 import { until } from "../support/until.ts";
@@ -42,6 +44,11 @@ for (const members of [1, 3]) {
       return project.write(name, { cluster: { ...cluster, ...ports, ...(members === 1 ? single : clustered) } });
     };
     const getPassword = async (): Promise<string> => String((await stack.outputs())["backupPassword"]?.value);
+    const runCommands = (part: string): Promise<string> =>
+      run("sh", ["-ec", findCommands("key-rotation", part)], {
+        cwd: project.directory,
+        env: { ...process.env, ...project.environment, PULUMI_SKIP_CONFIRMATIONS: "true" },
+      });
     const writeAndBackUp = async (key: string): Promise<void> => {
       const headers = { "content-type": "application/json" };
       assert.ok((await fetch(`${api}/kv/${key}`, { method: "PUT", headers, body: "1" })).ok);
@@ -71,15 +78,21 @@ for (const members of [1, 3]) {
     const failed = await project.pulumi("up", "--stack", name, "--yes", "--skip-preview", "--replace", urn);
     assert.notEqual(failed.code, 0, failed.text);
     assert.match(failed.text, /waiting for the new password to be stored in .*the copy nas/);
+    const pending = (await runCommands("(.delete | not)")).trim();
 
     await rm(copy);
     await rename(`${copy}-unmounted`, copy);
     await configure("5m");
     await stack.up();
     for (const path of [copy, primary]) await assert.rejects(open(path, old), { code: "backup-wrong-key" });
+    assert.equal(await getPassword(), pending);
+
+    const printed = await runCommands("-backup-password");
+    const password = await getPassword();
+    assert.equal(printed.trim().split("\n").at(-1), password);
+    for (const path of [copy, primary]) await assert.rejects(open(path, pending), { code: "backup-wrong-key" });
 
     await writeAndBackUp("after");
-    const password = await getPassword();
     for (const [index, path] of [primary, copy].entries()) {
       const repository = await open(path, password);
       const point = await repository.find({ backupId: "latest" });
