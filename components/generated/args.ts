@@ -1357,7 +1357,7 @@ export interface VectorsArgs {
   compression?: Input<boolean>;
   /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background. Deletes data if lowered: replicas of each shard. Range: 1 to 7. Unit: copies. Apply mode: hot. */
   replicationFactor?: Input<number>;
-  /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". Apply mode: hot. */
+  /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write, with the exceptions in docs/grape.md. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". Apply mode: hot. */
   readConsistency?: Input<"one" | "quorum" | "all">;
   cache?: Input<VectorsCacheArgs>;
   writes?: Input<VectorsWritesArgs>;

@@ -153,7 +153,7 @@ export const parts = {
     prepare: "test/sqs/python.ts",
   },
   artifacts: {
-    folders: ["node-runtime/workloads/artifacts", "docs/maif-clients.md"],
+    folders: ["node-runtime/workloads/artifacts", "docs/maif.md", "docs/maif-clients.md"],
     needs: ["etcd", "versitygw", "ollama", "oras", "helm", "cosign", "conformance"],
     debian: ["nginx", "curl", "jq", "podman", "skopeo", "docker.io", "containerd", "docker-registry"],
   },
@@ -165,8 +165,8 @@ export const parts = {
   },
   engine: {
     folders: ["components", "schema", "stacks", "examples", "toolchain"],
-    needs: ["pulumi", "etcd", "ollama", "versitygw", "oras"],
-    debian: ["curl", "iproute2"],
+    needs: ["pulumi", "etcd", "ollama", "llama-server", "versitygw", "oras"],
+    debian: ["curl", "iproute2", "jq"],
   },
   languages: {
     folders: [

@@ -316,7 +316,7 @@ export const vectors = section(
     }),
     readConsistency: option(z.enum(["one", "quorum", "all"]).default("quorum"), {
       description:
-        "Default consistency of reads and searches. `quorum` and `all` see every acknowledged write. `one` uses the node's own data, which may be stale, and works without a quorum.",
+        "Default consistency of reads and searches. `quorum` and `all` see every acknowledged write, with the exceptions in docs/grape.md. `one` uses the node's own data, which may be stale, and works without a quorum.",
       apply: "hot",
     }),
     cache: cache.prefault({}),
