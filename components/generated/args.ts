@@ -274,7 +274,7 @@ export interface TargetKubernetesIngressArgs {
 
 /** How the cluster is monitored on Kubernetes. */
 export interface TargetKubernetesMonitoringArgs {
-  /** Monitoring stack to use. `operator` creates monitors and rules for the Prometheus Operator. `bundled` deploys a dedicated Prometheus, Alertmanager and Grafana. `auto` uses the operator if its CRDs are installed. Default: "auto". Apply mode: hot. */
+  /** Monitoring stack to use. `operator` creates monitors and rules for the Prometheus Operator. `bundled` deploys a dedicated Prometheus, Alertmanager and Grafana. `auto` uses the operator if `discoverKubernetes` or `render --discover` has found its CRDs, and is otherwise `bundled`. Default: "auto". Apply mode: hot. */
   by?: "auto" | "operator" | "bundled";
   /** Labels for the monitors and rules, so that the Prometheus Operator selects them. Default: {}. Apply mode: hot. */
   labels?: Record<string, string>;

@@ -218,7 +218,7 @@ const monitoring = section(
   {
     by: option(z.enum(["auto", "operator", "bundled"]).default("auto"), {
       description:
-        "Monitoring stack to use. `operator` creates monitors and rules for the Prometheus Operator. `bundled` deploys a dedicated Prometheus, Alertmanager and Grafana. `auto` uses the operator if its CRDs are installed.",
+        "Monitoring stack to use. `operator` creates monitors and rules for the Prometheus Operator. `bundled` deploys a dedicated Prometheus, Alertmanager and Grafana. `auto` uses the operator if `discoverKubernetes` or `render --discover` has found its CRDs, and is otherwise `bundled`.",
       apply: "hot",
     }),
     labels: option(labels().default({}), {
