@@ -61,6 +61,25 @@ test("a vector that a crash has left without links in the graph is repaired auto
   await assertFound(client, seedsOf(0, 301));
 });
 
+test("the only vector of a graph is still found after Weaviate has compacted its log", async (t) => {
+  const cluster = await GrapeCluster.start(t, 1);
+  const client = cluster.client("node-1");
+  await client.post("documents", documentOf(1));
+  const restart = async () => {
+    await cluster.running.stop("node-1");
+    await cluster.launch("node-1");
+  };
+  await restart();
+  const cwd = await cluster.weaviateDirectory("node-1");
+  await until("the log is compacted", 120_000, () => Promise.resolve(globSync("*/*/main.*/*.snapshot", { cwd })[0]));
+  await restart();
+  await untilRedundant(client, 1);
+  assert.deepEqual(await client.searchIds({ vector: documentOf(1).vector }), ["d1"]);
+
+  await client.post("documents/batch", batchOf(2, 200));
+  await assertFound(client, seedsOf(1, 201));
+});
+
 test("a crash in the middle of an insert does not split the graph", async (t) => {
   const cluster = await GrapeCluster.start(t, 1);
   const client = cluster.client("node-1");

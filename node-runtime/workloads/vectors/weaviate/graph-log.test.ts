@@ -10,13 +10,19 @@ const replaceLinks = (id: number, level: number, targets: number[]) =>
   [3, u64(id), u16(level), u16(targets.length), ...targets.map(u64)].flat();
 const clearLevel = (id: number, level: number) => [9, ...u64(id), ...u16(level)];
 
+const deleteNode = (id: number) => [7, ...u64(id)];
+const resetIndex = [8];
+
 const complete = [addNode(1, 1), addNode(2, 0), replaceLinks(2, 0, [1]), addLink(1, 0, 2)].flat();
 const upperLevel = [addNode(3, 1), replaceLinks(3, 1, [1]), addLink(1, 1, 3)].flat();
 const levelZero = replaceLinks(3, 0, [1, 2]);
 
 for (const [name, tail, partial, expected] of [
   ["a complete insert needs no links", [upperLevel, levelZero], [], []],
-  ["a vector that nothing links to needs no links", [addNode(3, 0)], [], []],
+  ["a vector without neighbors is linked to itself", [addNode(3, 0)], [], addLink(3, 0, 3)],
+  ["so is the last vector after deletions", [replaceLinks(2, 0, []), deleteNode(1)], [], addLink(2, 0, 2)],
+  ["a deleted vector is not added again", [addNode(3, 0), deleteNode(3)], [], []],
+  ["neither is a vector of a graph that was reset", [addNode(3, 0), resetIndex], [], []],
   ["a vector without level 0 is linked to its upper neighbors", [upperLevel], levelZero.slice(0, 20), addLink(3, 0, 1)],
   [
     "a vector whose links were being pruned is linked to the insert that caused it",

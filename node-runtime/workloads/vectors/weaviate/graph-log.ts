@@ -2,6 +2,9 @@
  * A crash can cut the log of an HNSW graph where a vector has no links on level 0, although searches enter that level through it.
  * Later inserts then form a separate graph around it, and writing documents again does not join the two. So such a vector gets
  * links before Weaviate loads the log. The format is that of `hnsw/compact/wal_writer.go`.
+ *
+ * The only vector of a graph has no links either, even after a clean shutdown. Weaviate's compaction would drop it from the graph,
+ * so it gets a link to itself.
  */
 import { globSync } from "node:fs";
 import { open } from "node:fs/promises";
@@ -71,6 +74,7 @@ export async function linkDeadEnds(directory: string, minorVersion: number | und
 /** Returns the records that link all dead ends, and the end of the last complete record, where they belong. */
 export function planLinks(log: Buffer): { offset: number; records: Buffer } {
   const unlinked = new Set<number>();
+  const deleted = new Set<number>();
   const lists: LogRecord[] = [];
   let offset = 0;
   while (offset < log.length) {
@@ -79,21 +83,27 @@ export function planLinks(log: Buffer): { offset: number; records: Buffer } {
     if (record === "truncated") break;
     if (createsDeadEnd(record)) unlinked.add(record.id);
     else if (resolvesDeadEnd(record)) unlinked.delete(record.id);
+    if (record.name === "deleteNode") deleted.add(record.id);
+    if (record.name === "resetIndex") {
+      unlinked.clear();
+      lists.length = 0;
+    }
     if (record.count > 0 && lists.push(record) > recentLists) lists.shift();
     offset = record.end;
   }
   // A vector and its list of links are near each other. Searches do not reach a vector that is in no list.
   const neighborhoods = lists.map((record) => [record.id, ...readTargets(log, record)]);
-  const records = [...unlinked].flatMap((id) =>
-    (neighborhoods.findLast((ids) => ids.includes(id)) ?? [])
-      .filter((target) => target !== id)
-      .map((target) => encodeLink(id, target)),
-  );
+  const records = [...unlinked].flatMap((id) => {
+    const neighbors = neighborhoods.findLast((ids) => ids.includes(id)) ?? [];
+    const targets = neighbors.filter((target) => target !== id && !deleted.has(target));
+    return (targets.length > 0 ? targets : [id]).map((target) => encodeLink(id, target));
+  });
   return { offset, records: Buffer.concat(records) };
 }
 
-function createsDeadEnd({ name, level }: LogRecord): boolean {
-  return name === "addNode" || name === "clearLinks" || (name === "clearLevel" && level === 0);
+function createsDeadEnd({ name, level, count }: LogRecord): boolean {
+  const emptiesLevel = name === "clearLevel" || (name === "replaceLinks" && count === 0);
+  return name === "addNode" || name === "clearLinks" || (emptiesLevel && level === 0);
 }
 
 function resolvesDeadEnd({ name, level, count }: LogRecord): boolean {

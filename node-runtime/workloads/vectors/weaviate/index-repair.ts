@@ -8,7 +8,6 @@ import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectories } from "../../../common/files.ts";
-import { linkDeadEnds } from "./graph-log.ts";
 import type { Mirror } from "./mirror.ts";
 import type { DocumentDeps } from "./reconcile.ts";
 import { suspectWritesKey } from "./records.ts";
@@ -24,11 +23,10 @@ export function markCleanShutdown(directory: string): Promise<void> {
 /** Must precede each start of a registered instance. */
 export async function recordCrashIfUnclean(
   mirror: Mirror,
-  { name, directory, minorVersion }: { name: string; directory: string; minorVersion: number | undefined },
+  { name, directory }: { name: string; directory: string },
 ): Promise<void> {
   const marker = join(directory, markerName);
   if (existsSync(join(directory, "raft")) && !existsSync(marker)) {
-    await linkDeadEnds(directory, minorVersion);
     await mirror.updateInstance(
       name,
       ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1, hasDamagedGraphs: true }),

@@ -12,6 +12,7 @@ import { EngineSupervisor, locateEngine } from "../../../process/engine-supervis
 import { checkDisk } from "../capacity.ts";
 import { latestFormat } from "./classes.ts";
 import { WeaviateClient } from "./client.ts";
+import { linkDeadEnds } from "./graph-log.ts";
 import { markCleanShutdown, recordCrashIfUnclean } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
@@ -216,7 +217,8 @@ export class LocalInstance {
       for (const other of lost) await mirror.updateInstance(other.name, () => ({ state: "retired" }));
       if (lost.length > 0) log.warn("all other Weaviate instances are gone, so this one continues alone");
       const isRegistered = mirror.secret === secret;
-      if (isRegistered) await recordCrashIfUnclean(mirror, { name, directory, minorVersion });
+      await linkDeadEnds(directory, minorVersion);
+      if (isRegistered) await recordCrashIfUnclean(mirror, { name, directory });
       const launch: Launch = {
         name,
         address,
