@@ -6,6 +6,7 @@ import { root } from "../installer/environment.mjs";
 /** @returns {{ component: string, version: string, date: string }[]} */
 export function readVersionTable(text = readFileSync(join(root, "docs", "versions.md"), "utf8")) {
   const rows = text
+    .replace(/^.*^## Component versions$/ms, "")
     .split("\n")
     .filter((line) => line.startsWith("|"))
     .slice(2);
