@@ -74,7 +74,8 @@ async function render(system: SystemName): Promise<void> {
 }
 
 async function observeUnderLoad(observed: ObservedCluster): Promise<TimeRange> {
-  using _load = loads[observed.system](observed);
+  using cleanup = new DisposableStack();
+  cleanup.use(loads[observed.system](observed));
   await delay(warmUp * 1000);
   const start = new Date();
   await delay(duration * 1000);
