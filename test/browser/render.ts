@@ -1,4 +1,4 @@
-/** Takes the docs' screenshot of the status page, on a three-member cluster under load: `node test/browser/render.ts`. */
+/** Takes the docs' screenshots of the status page, on a three-member cluster under load: `node test/browser/render.ts`. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ensureNeeds } from "../../toolchain/testing/needs.mjs";
@@ -9,10 +9,14 @@ import { ensureDebianPackages } from "../support/toolchain.ts";
 import { openPage, startBrowser } from "./browser.ts";
 import { runTraffic } from "./traffic.ts";
 
-const image = join(import.meta.dirname, "../../docs/images/status-page.png");
+const folder = join(import.meta.dirname, "../../docs/images");
+const viewport = { width: 1440, height: 900 };
 
-/** Long enough to fill half of the page's charts, in ms. */
-const loadDuration = 5 * 60_000;
+/** In ms. The charts are captured a full window after the warm-up, when they no longer include the start of the cluster. */
+const [warmUp, chartWindow] = [60_000, 15 * 60_000];
+
+/** Space around the cards in pixels. Less than the gap between two cards. */
+const margin = 11;
 
 await ensureDebianPackages(["chromium", "fonts-liberation", "pngquant"]);
 Object.assign(process.env, await ensureNeeds(["etcd"]));
@@ -27,11 +31,23 @@ await put("task-types/publish", { rate_limit: { limit: 300, period_seconds: 60 }
 await put("schedules/build/nightly", { cron: "0 3 * * *", time_zone: "Europe/Berlin" });
 await put("schedules/test/smoke", { cron: "* * * * *" });
 await using browser = await startBrowser();
-const { page } = await openPage(browser, cluster.setup(leader).url, { colorScheme: "light" });
+const { page } = await openPage(browser, cluster.setup(leader).url, { colorScheme: "light", viewport });
 const stop = new AbortController();
-const traffic = runTraffic((path, body) => cluster.expectOk(leader, path, { method: "POST", body }), 14, stop.signal);
-await Promise.race([delay(loadDuration), traffic]);
-await page.screenshot({ path: image, fullPage: true });
+const traffic = runTraffic((path, body) => cluster.expectOk(leader, path, { method: "POST", body }), 18, stop.signal);
+await Promise.race([delay(warmUp), traffic]);
+await capture("status-page.png", "body", "#schedules");
+await Promise.race([delay(chartWindow), traffic]);
+await capture("status-page-cluster.png", "#node", "#cluster");
 stop.abort();
 await traffic.catch(() => undefined);
-await run("pngquant", ["--force", "--strip", "--output", image, image]);
+
+/** Captures the page from the top of one element to the bottom of another. The whole page is too tall for the docs. */
+async function capture(name: string, from: string, to: string): Promise<void> {
+  const [first, last] = await Promise.all([page.locator(from).boundingBox(), page.locator(to).boundingBox()]);
+  if (first === null || last === null) throw new Error(`the page does not show ${from} and ${to}`);
+  const y = Math.max(0, first.y - margin);
+  const clip = { x: 0, y, width: viewport.width, height: last.y + last.height + margin - y };
+  const path = join(folder, name);
+  await page.screenshot({ path, fullPage: true, clip });
+  await run("pngquant", ["--force", "--strip", "--output", path, path]);
+}
