@@ -90,10 +90,14 @@ export class Stack extends Cluster {
 
   /** Waits until the scheduled backups contain all writes so far. Returns their location, and a revision with those writes. */
   async waitForBackup(): Promise<{ from: string; revision: number }> {
+    const untilCovered = (revision: number) =>
+      this.poll<{ backups: { to_revision: number }[] }>("/api/v1/backups", ({ backups }) =>
+        backups.some((backup) => backup.to_revision >= revision),
+      );
+    // A revision before the first full backup cannot be restored.
+    await untilCovered(0);
     const revision = await this.writeMarker();
-    await this.poll<{ backups: { to_revision: number }[] }>("/api/v1/backups", ({ backups }) =>
-      backups.some((backup) => backup.to_revision >= revision),
-    );
+    await untilCovered(revision);
     return { from: join(this.directory, "backups", clusterNames[this.#name]), revision };
   }
 
