@@ -59,13 +59,16 @@ export function checkStackFile(stack, project) {
 
 /**
  * Guesses the required tools from the source of a stack or program: the Docker or Kubernetes plugin for those targets, and
- * etcd for a local cluster. A false positive only costs time, and Pulumi downloads a missed plugin itself.
+ * etcd for a local cluster. A false positive costs a download or a build, and Pulumi downloads a missed plugin itself.
  * @param {string} text
  * @returns {Need[]}
  */
 export function detectNeeds(text) {
   const mentions = (/** @type {string} */ values, /** @type {string} */ classes) =>
-    new RegExp(`:\\s*["']?(${values})["']?\\s*([,}].*|#.*)?$|\\b(${classes})\\b`, "m").test(text);
+    new RegExp(
+      `(?<!(?:name|namespace|context)["']?):\\s*["']?(${values})["']?\\s*([,}].*|#.*)?$|\\b(${classes})\\b`,
+      "m",
+    ).test(text);
   return [
     ...(mentions("container|compose|docker", "ComposeCluster") ? ["docker"] : []),
     ...(mentions("kubernetes", "KubernetesCluster") ? ["kubernetes"] : []),

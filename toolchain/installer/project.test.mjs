@@ -69,6 +69,10 @@ test("a stack on Kubernetes needs the kubernetes plugin", () => {
   ]);
 });
 
+test("a name is not a target", () => {
+  assert.deepEqual(detectNeeds('api_keys:\n  - { name: kubernetes, permissions: [] }\n  - "name": docker\n'), []);
+});
+
 test("a local cluster or a stack that names etcd needs etcd; a single node does not", () => {
   assert.deepEqual(detectNeeds("    target:\n      kind: local-cluster\n"), ["etcd"]);
   assert.deepEqual(detectNeeds("    consensus: { x: 1 }\n    consensus:\n      engine: etcd\n"), ["etcd"]);
