@@ -32,7 +32,7 @@ const flags = ["--yes", "--skip-preview"];
  * destroys the stack, and `pulumiCommand` is how the user runs Pulumi
  * @returns {Promise<string>} the outputs as JSON, or a summary to print
  */
-export async function startStack({ project, stack, stop, pulumiCommand = "pulumi", json = false, yes = false }) {
+export async function startStack({ project, stack, stop, pulumiCommand, json = false, yes = false }) {
   checkStackFile(stack, project);
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack, ["--create"]);
@@ -47,7 +47,8 @@ export async function startStack({ project, stack, stop, pulumiCommand = "pulumi
   const outputs = await readOutputs(pulumi, stack);
   if (json) return JSON.stringify(outputs, null, 2);
   const { resources } = await readState(pulumi, stack);
-  return summarize(outputs, { stack, stop, pulumiCommand, stopNote: describeStop(resources) });
+  const command = pulumiCommand ?? [...getPassphraseExports(process.env), "pulumi"].join(" ");
+  return summarize(outputs, { stack, stop, pulumiCommand: command, stopNote: describeStop(resources) });
 }
 
 /**

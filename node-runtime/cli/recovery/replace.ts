@@ -61,10 +61,11 @@ export async function replaceCommand(
 
 async function replaceLocal(node: LocalNode, options: ReplaceOptions, output: Output): Promise<void> {
   const { movedTo, state } = await replaceLocalData(node, { start: options.start });
+  const oldData = movedTo === undefined ? "" : ` Its old data is in ${movedTo}; keep it until you know the cause.`;
   const text =
     state === "stopped"
       ? `${options.node} now has an empty data directory; start it to rejoin the cluster. Old data: ${movedTo ?? "none"}`
-      : `${options.node} has rejoined with the state of the other members. Its old data is in ${movedTo ?? "none"}; keep it until you know the cause. To verify, check GET /api/v1/cluster/integrity`;
+      : `${options.node} has rejoined with the state of the other members.${oldData} To verify, check GET /api/v1/cluster/integrity`;
   printResult(output, { ok: true, changed: true, node_id: options.node, moved_to: movedTo ?? null, state }, text);
 }
 
