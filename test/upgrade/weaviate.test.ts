@@ -145,8 +145,15 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
       for (const [at, { id, vector }] of sample.entries())
         assert.deepEqual(await pick(at).searchIds({ collection, vector, top_k: 1 }), [id]);
     }
-    for (const [at, { id, vector, metadata }] of expected.entries())
-      if (metadata.seed >= footers) assert.deepEqual(await pick(at).searchIds({ vector, top_k: 1 }), [id]);
+    // The default width may miss a vector, because the search is approximate. A wide search misses only unreachable ones.
+    const missed: string[] = [];
+    for (const [at, { id, vector, metadata }] of expected.entries()) {
+      if (metadata.seed < footers || (await pick(at).searchIds({ vector, top_k: 1 }))[0] === id) continue;
+      missed.push(id);
+      assert.deepEqual(await pick(at).searchIds({ vector, top_k: 1, ef: 1_000 }), [id], `${id} is unreachable`);
+    }
+    t.diagnostic(`missed with the default width: [${missed.join()}] of ${expected.length}`);
+    assert.ok(missed.length <= expected.length / 1_000, missed.join());
   } catch (error) {
     await stack.saveLogs(t);
     throw error;
