@@ -11,9 +11,8 @@ import { layer, mapAt } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { planKubernetes } from "../../components/targets/kubernetes/plan.ts";
 import { startTestProvider } from "../../node-runtime/http/access/tokens/testing/identity-provider.ts";
-import { findCodeBlock } from "../support/code-blocks.ts";
 import { run } from "../support/command.ts";
-import { findCommands } from "../support/markdown.ts";
+import { findCodeBlock, findCommands } from "../support/markdown.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 
 const realm = "https://login.example.com/realms/acme";

@@ -8,11 +8,11 @@ import { parse } from "yaml";
 import { ensureCosign, ensureHelm } from "../../toolchain/testing/needs.mjs";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";
 import { run } from "../support/command.ts";
-import { findCommands, readSteps } from "../support/markdown.ts";
+import { findCodeBlock, findCommands, readSteps } from "../support/markdown.ts";
 import { freePorts } from "../support/ports.ts";
 import { startRegistry } from "../support/registry.ts";
 import { folderFor } from "../support/temporary.ts";
-import { ensureOras, providePython, root } from "../support/toolchain.ts";
+import { ensureOras, providePython } from "../support/toolchain.ts";
 import { createClient, writeImageLayout, writeLayer } from "./clients.ts";
 import { startSingleNode } from "./registries.ts";
 
@@ -95,8 +95,7 @@ test("a file that curl pushes can be pulled with curl and oras", async (t) => {
 });
 
 test("a push-only token can push, but not delete", async (t) => {
-  const spec = /^```yaml\n(security:.*?)^```$/ms.exec(await readFile(join(root, "docs/maif.md"), "utf8"))?.[1];
-  const { security } = parse(spec ?? assert.fail("the page has no API key")) as { security: { api_keys: [object] } };
+  const { security } = parse(findCodeBlock("maif", "yaml", "api_keys:")) as { security: { api_keys: [object] } };
   const { shell, listVersions } = await setUp(t, security.api_keys[0]);
   const steps = readSteps("docs/maif.md").filter(({ heading }) => heading === "Create a push-only token");
   assert.equal(await shell(steps.map(({ commands }) => commands).join("")), steps.at(-1)?.output);
@@ -150,8 +149,7 @@ for (const { format, option, referrers, tags } of [
 
 test("Python", async (t) => {
   const { folder, shell, read } = await setUp(t);
-  const program = /^```python\n(.*?)^```$/ms.exec(await readFile(join(root, "docs/maif-clients.md"), "utf8"))?.[1];
-  await writeFile(join(folder, "example.py"), program ?? assert.fail("the page has no Python block"));
+  await writeFile(join(folder, "example.py"), findCodeBlock("maif-clients", "python"));
   await shell(`'${python}' example.py`);
   assert.equal(await read("pulled-by-python/report.txt"), report);
 });

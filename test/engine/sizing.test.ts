@@ -6,9 +6,8 @@ import { test } from "node:test";
 import { layer, mapAt, parseSize, quotaOf, readClusterSpec, systemNames } from "@quorumkit/schema";
 import { computeIndexBudget, estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { parse, stringify } from "yaml";
-import { findCodeBlock } from "../support/code-blocks.ts";
 import { run } from "../support/command.ts";
-import { findCommands } from "../support/markdown.ts";
+import { findCodeBlock, findCommands } from "../support/markdown.ts";
 import { folderFor } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 

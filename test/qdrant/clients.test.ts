@@ -1,7 +1,6 @@
 /** Other people's clients against the Qdrant API: on one node, and on three members behind the load balancer. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { readClusterSpec } from "@quorumkit/schema";
@@ -9,13 +8,12 @@ import { writeTestCertificate } from "../../node-runtime/tls/testing/certificate
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { startBalancer } from "../support/balancer.ts";
 import { run, tryRun } from "../support/command.ts";
-import { matchesOutput, readSteps } from "../support/markdown.ts";
+import { findCodeBlock, matchesOutput, readSteps } from "../support/markdown.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
 import { freePorts } from "../support/ports.ts";
 import { testSeed } from "../support/random.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
-import { root } from "../support/toolchain.ts";
 import { GrapeCluster } from "../vectors/grape-cluster.ts";
 import { python } from "./python.ts";
 
@@ -43,7 +41,7 @@ async function testClients(t: TestContext, url: string, certificate?: string): P
   const options = { cwd: import.meta.dirname, env, timeout: 1_200_000 };
 
   await t.test("the examples of docs/grape.md", async () => {
-    const [, program = ""] = /^```python\n(.*?)^```$/ms.exec(readFileSync(join(root, "docs/grape.md"), "utf8")) ?? [];
+    const program = findCodeBlock("grape", "python");
     const limited = { ...options, env: { ...env, QDRANT_API_KEY: notesKey } };
     const { code, stdout, stderr } = await tryRun(python, ["-c", program], limited);
     assert.equal(code, 0, stderr);

@@ -1,4 +1,4 @@
-/** Reads the commands of a documentation page, so that tests run exactly what users copy. */
+/** Reads the commands and examples of a documentation page, so that tests run exactly what users copy. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,13 +16,17 @@ export interface Step {
 /** Matches a heading, or a fenced code block, which is indented if it is in a list. */
 const headingOrBlock = /^#+ (?<title>[^\n]*)|^(?<indent> *)```(?<language>\w*)\n(?<body>.*?)^\k<indent>```$/gms;
 
+function dedent(body: string, indent: string): string {
+  return body.replaceAll(new RegExp(`^${indent}`, "gm"), "");
+}
+
 export function parseSteps(markdown: string): Step[] {
   const steps: Step[] = [];
   let heading = "";
   let previous: Step | undefined;
   for (const { groups = {} } of markdown.matchAll(headingOrBlock)) {
     const { title, indent = "", language, body = "" } = groups;
-    const text = body.replaceAll(new RegExp(`^${indent}`, "gm"), "");
+    const text = dedent(body, indent);
     heading = title ?? heading;
     if (previous !== undefined && (language === "text" || language === "json")) previous.output = text;
     previous = language === "sh" ? { heading, commands: text } : undefined;
@@ -44,11 +48,18 @@ export function readShellBlocks(page: string): string[] {
   return readSteps(page).map(({ commands }) => commands);
 }
 
+/** Returns the first code block of a page in docs/ that is in a language and contains a string. */
+export function findCodeBlock(page: string, language: string, part = ""): string {
+  for (const { groups = {} } of readFileSync(join(root, "docs", `${page}.md`), "utf8").matchAll(headingOrBlock)) {
+    const text = dedent(groups["body"] ?? "", groups["indent"] ?? "");
+    if (groups["language"] === language && text.includes(part)) return text;
+  }
+  assert.fail(`docs/${page}.md has no ${language} block with "${part}"`);
+}
+
 /** Returns the first `sh` block of a page in docs/ that contains a string. */
 export function findCommands(page: string, part: string): string {
-  const step = readSteps(`docs/${page}.md`).find(({ commands }) => commands.includes(part));
-  assert.ok(step, `docs/${page}.md has no commands with "${part}"`);
-  return step.commands;
+  return findCodeBlock(page, "sh", part);
 }
 
 /** Whether a page shows this whole output. Whitespace is ignored, and `...` on the page stands for any text. */
