@@ -67,7 +67,9 @@ export async function createBuildContext(folder: string, parts: string = package
   for (const tool of engineTools.filter(({ inNodeImage }) => inNodeImage === true)) {
     const file = await ensureEngine(tool);
     linkOrCopy(file, join(folder, "engines", tool.name));
-    engines.push(describeGoProgram(tool.name, file, tool.version, `${tool.title}, the cluster engine of a workload`));
+    // The variable can name any build, and Weaviate cannot print its version.
+    const engineVersion = process.env[tool.variable] ? "unknown" : tool.version;
+    engines.push(describeGoProgram(tool.name, file, engineVersion, `${tool.title}, the cluster engine of a workload`));
   }
   writeInventory(join(folder, "node.json"), [...common, ...etcd, ...engines]);
 }
