@@ -241,7 +241,7 @@ async function newestRecord(
 
 function noBackupsError(
   store: ObjectStore,
-  advice = "check backup.storage, or create a backup with quorumkit-node backup-data",
+  advice = "check the location (restore.from or --from if set, otherwise backup.storage), or create a backup with quorumkit-node backup-data",
 ): BackupError {
   return new BackupError("backup-not-found", `there are no backups in ${store.description}: ${advice}`);
 }
