@@ -15,6 +15,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { createCertificate, getServedName } from "./served-certificate.ts";
+import { ensureSwarm, forwardBalancer } from "./swarm.ts";
 
 const compose = process.env["QUORUMKIT_DOCKER_COMPOSE"] ?? "docker-compose";
 const token = "an-admin-token-that-is-long-enough-for-it";
@@ -274,32 +275,24 @@ describe("a cluster from its compose file", () => {
 describe("a swarm from its stack file", () => {
   const file = join(folder, "bills", "stack.yaml");
   let sections: Record<string, unknown>;
-  let balancer: NodeClient;
+
+  const connectBalancer = async () => createNodeClient(await forwardBalancer(docker, "bills", resources), token);
 
   /** The images exist only on this host. */
   const deploy = () => docker.docker("stack", "deploy", "--resolve-image", "never", "--compose-file", file, "bills");
 
   before(async () => {
-    const [http = 0] = await freePorts(1);
-    balancer = createNodeClient(`http://127.0.0.1:${http}`, token);
     sections = {
       name: "bills",
       // Swarm has no volume that several nodes can share.
       backup: { enabled: false },
       resources: limited("512Mi"),
-      // Remote clients need a credential, which the test client has. published.test.ts covers the certificate.
-      load_balancer: { http_port: http, tls: { enabled: false } },
+      load_balancer: { tls: { enabled: false } },
       observability: { prometheus: { enabled: false }, node_exporter: { enabled: false } },
-      target: { kind: "compose", compose: { publish_address: "0.0.0.0", open_files: openFiles } },
+      target: { kind: "compose", compose: { open_files: openFiles } },
     };
     writeStack("bills", sections);
-    const state = await docker.docker("info", "--format", "{{.Swarm.LocalNodeState}}");
-    if (state.trim() === "inactive") {
-      await docker.docker("swarm", "init", "--advertise-addr", "127.0.0.1");
-      resources.defer(async () => {
-        await tryRun("docker", ["--host", docker.host, "swarm", "leave", "--force"]);
-      });
-    }
+    await ensureSwarm(docker, resources);
     resources.defer(async () => {
       await tryRun("docker", ["--host", docker.host, "stack", "rm", "bills"]);
     });
@@ -316,6 +309,7 @@ describe("a swarm from its stack file", () => {
       const lines = shown.trim().split("\n");
       return (lines.length > 3 && lines.every((line) => line.includes(" 1/1"))) || undefined;
     });
+    const balancer = await connectBalancer();
     await until("a write is taken", 60_000, async () => {
       await balancer.put("kept", "in the swarm");
       return true;
@@ -345,6 +339,7 @@ describe("a swarm from its stack file", () => {
       const now = await containers();
       return (now.length === 3 && now.every((id) => !old.has(id))) || undefined;
     });
-    assert.equal(await until("a read is answered", 60_000, () => balancer.get("kept")), "in the swarm");
+    const read = async () => (await connectBalancer()).get("kept");
+    assert.equal(await until("a read is answered", 60_000, read), "in the swarm");
   });
 });

@@ -1,20 +1,17 @@
 /** The maif-compose stack on a real Docker daemon, deployed by Pulumi and as a Swarm stack. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
-import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
 import { assertPulled, pushFile } from "../support/artifact-files.ts";
 import { run } from "../support/command.ts";
 import { buildImages, type Docker, nodeImage, provideDocker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
-import { freePorts } from "../support/ports.ts";
 import { RecoverScenario } from "../support/recover-scenario.ts";
 import { folderFor } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
+import { ensureSwarm, forwardBalancer } from "./swarm.ts";
 
 let docker: Docker;
 
@@ -25,17 +22,6 @@ before(async () => {
 });
 
 after(() => docker.stop());
-
-/** Swarm cannot publish a port on localhost only, so this forwards one to the load balancer's bridge address. */
-async function publishBalancer(resources: AsyncDisposableStack): Promise<string> {
-  const id = (await docker.docker("ps", "--quiet", "--no-trunc", "--filter", "name=maif_load-balancer")).trim();
-  const format = `{{(index .Containers "${id}").IPv4Address}}`;
-  const [address] = (await docker.docker("network", "inspect", "--format", format, "docker_gwbridge")).split("/");
-  const server = createServer((client) => pipeline(client, connect(8000, address), client, () => undefined));
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  resources.defer(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
 
 test("files pushed through the load balancer survive the loss of a member, and the removal of two", async (t) => {
   const location = { name: "maif-compose", subnet: "10.213.98.0/24", gateway: "10.213.98.1" };
@@ -121,13 +107,7 @@ test("quorum recovery from a member with a part of the blocks needs --accept-par
 
 test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
   await using resources = new AsyncDisposableStack();
-  if ((await docker.docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() === "inactive") {
-    const address = `127.0.0.1:${(await freePorts(1)).join("")}`;
-    await docker.docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address);
-    resources.defer(async () => {
-      await docker.docker("swarm", "leave", "--force");
-    });
-  }
+  await ensureSwarm(docker, resources);
   const output = join(folderFor(t), "swarm");
   const command = ["cli/quorumkit.mjs", "compose-file", "--stack", "maif-compose", "--swarm", "--json"];
   const printed = await run(process.execPath, [...command, "--output", output], { cwd: root });
@@ -146,7 +126,7 @@ test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
     return true;
   });
 
-  const balancer = await publishBalancer(resources);
+  const balancer = await forwardBalancer(docker, "maif", resources);
   const files = [await pushFile(balancer, "test/before-loss")];
   await docker.docker("service", "rm", "maif_maif-1");
   await until("the member has stopped", 120_000, async () => {

@@ -1,0 +1,31 @@
+/** A swarm of one host that listens only on localhost. */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
+import type { Docker } from "../support/docker.ts";
+import { freePorts } from "../support/ports.ts";
+
+/** Creates the swarm, unless the daemon is in one. */
+export async function ensureSwarm({ docker }: Docker, resources: AsyncDisposableStack): Promise<void> {
+  if ((await docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() !== "inactive") return;
+  const address = `127.0.0.1:${(await freePorts(1)).join("")}`;
+  await docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address);
+  resources.defer(async () => {
+    await docker("swarm", "leave", "--force");
+  });
+}
+
+/** Swarm cannot publish a port on localhost only, so this forwards one to the load balancer's bridge address. */
+export async function forwardBalancer(
+  { docker }: Docker,
+  stack: string,
+  resources: AsyncDisposableStack,
+): Promise<string> {
+  const id = (await docker("ps", "--quiet", "--no-trunc", "--filter", `name=${stack}_load-balancer`)).trim();
+  const format = `{{(index .Containers "${id}").IPv4Address}}`;
+  const [address] = (await docker("network", "inspect", "--format", format, "docker_gwbridge")).split("/");
+  const server = createServer((client) => pipeline(client, connect(8000, address), client, () => undefined));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  resources.defer(() => void server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
