@@ -1,4 +1,4 @@
-/** Checks that option metadata matches how the code uses each option. */
+/** Checks that option metadata matches how the code uses each option. It type-checks the product, which takes a minute. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as z from "zod";
