@@ -18,6 +18,8 @@ import { type Block, findPhrase, readPage } from "./page.ts";
 /** Replace the rules' `for` durations and range windows, which are minutes and days. */
 const holdDuration = "3s";
 const window = "20s";
+/** Three restarts must fit into it, even on a busy host. */
+const restartWindow = "90s";
 const limit = 60_000;
 const adminToken = "k3vR8xQm2LpT7wZs";
 
@@ -147,7 +149,10 @@ function shortenDurations({ name, rules }: RuleGroup): RuleGroup {
     rules: rules.map((rule) => ({
       ...rule,
       expression: rule.expression
-        .replaceAll(/\[\d+[mhd]\]/g, `[${window}]`)
+        .replaceAll(
+          /\[\d+[mhd]\]/g,
+          `[${rule.expression.includes("changes(process_start_time") ? restartWindow : window}]`,
+        )
         .replaceAll(/offset \d+[mhd]/g, `offset ${window}`),
       ...("for" in rule ? { for: holdDuration } : {}),
       ...("keepFiringFor" in rule ? { keepFiringFor: holdDuration } : {}),
