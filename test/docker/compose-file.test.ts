@@ -15,7 +15,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { createCertificate, getServedName } from "./served-certificate.ts";
-import { ensureSwarm, forwardBalancer } from "./swarm.ts";
+import { balancerPort, ensureSwarm, forwardBalancer } from "./swarm.ts";
 
 const compose = process.env["QUORUMKIT_DOCKER_COMPOSE"] ?? "docker-compose";
 const token = "an-admin-token-that-is-long-enough-for-it";
@@ -287,7 +287,7 @@ describe("a swarm from its stack file", () => {
       // Swarm has no volume that several nodes can share.
       backup: { enabled: false },
       resources: limited("512Mi"),
-      load_balancer: { tls: { enabled: false } },
+      load_balancer: { http_port: balancerPort, tls: { enabled: false } },
       observability: { prometheus: { enabled: false }, node_exporter: { enabled: false } },
       target: { kind: "compose", compose: { open_files: openFiles } },
     };

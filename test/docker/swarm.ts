@@ -5,6 +5,9 @@ import { pipeline } from "node:stream";
 import type { Docker } from "../support/docker.ts";
 import { freePorts } from "../support/ports.ts";
 
+/** The `http_port` that a stack needs for {@link forwardBalancer}. It is MAIF's default. */
+export const balancerPort = 8000;
+
 /** Creates the swarm, unless the daemon is in one. */
 export async function ensureSwarm({ docker }: Docker, resources: AsyncDisposableStack): Promise<void> {
   if ((await docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() !== "inactive") return;
@@ -24,7 +27,7 @@ export async function forwardBalancer(
   const id = (await docker("ps", "--quiet", "--no-trunc", "--filter", `name=${stack}_load-balancer`)).trim();
   const format = `{{(index .Containers "${id}").IPv4Address}}`;
   const [address] = (await docker("network", "inspect", "--format", format, "docker_gwbridge")).split("/");
-  const server = createServer((client) => pipeline(client, connect(8000, address), client, () => undefined));
+  const server = createServer((client) => pipeline(client, connect(balancerPort, address), client, () => undefined));
   await once(server.listen(0, "127.0.0.1"), "listening");
   resources.defer(() => void server.close());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
