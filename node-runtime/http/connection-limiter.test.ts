@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { FastifyReply } from "fastify";
 import { startTestNode, testConfig } from "../node/testing/in-process-node.ts";
 import { taskSettings } from "../workloads/tasks/settings.ts";
+import { ConnectionLimiter } from "./connection-limiter.ts";
 import { createServerFactory } from "./listeners.ts";
 
 /** Sends a request on its own keep-alive connection. */
@@ -41,6 +43,17 @@ test("watches leave connections for short requests, and no client can take those
     again = (await openRequest(`${url}/api/v1/kv`)).resume();
   }
   assert.deepEqual([again.statusCode, again.headers.connection], [200, "keep-alive"]);
+});
+
+test("a long-lived request counts once, and until its response closes", () => {
+  const limiter = new ConnectionLimiter(3);
+  const createReply = () => ({ raw: new EventEmitter() }) as FastifyReply;
+  const [first, second, third] = [createReply(), createReply(), createReply()];
+  for (const reply of [first, first, second, second]) limiter.hold(reply);
+  assert.throws(() => limiter.hold(third), /2 long polls, streams and transfers are open/);
+  first.raw.emit("close");
+  limiter.hold(third);
+  assert.throws(() => limiter.hold(createReply()), { code: "overloaded" });
 });
 
 test("by default, all watches and all waiting claims leave connections for other requests", () => {

@@ -23,7 +23,11 @@ export class ConnectionLimiter {
   readonly #limit: number;
   readonly #persistent = new Set<Socket>();
 
-  readonly #longLived = new Set<FastifyReply>();
+  /** Only a count, because a Set would promote every request to the old generation: see common/in-flight.ts. */
+  #longLived = 0;
+  readonly #release = (): void => {
+    this.#longLived -= 1;
+  };
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -44,15 +48,15 @@ export class ConnectionLimiter {
    * @throws ApiProblem `overloaded`
    */
   hold(reply: FastifyReply): void {
-    if (reply.raw.closed || this.#longLived.has(reply)) return;
+    if (reply.raw.closed || reply.raw.listenerCount("close", this.#release) > 0) return;
     const limit = Math.floor(this.#limit * longLivedShare);
-    if (this.#longLived.size >= limit) {
+    if (this.#longLived >= limit) {
       throw tooManyOpen(
         `${limit} long polls, streams and transfers are open, which is the limit (three quarters of network.max_concurrent_connections)`,
       );
     }
-    this.#longLived.add(reply);
-    reply.raw.once("close", () => this.#longLived.delete(reply));
+    this.#longLived += 1;
+    reply.raw.once("close", this.#release);
   }
 
   /** @throws ApiProblem `overloaded` if only reserved connections are left and the request may not use them */
