@@ -16,13 +16,15 @@ function start(size: number) {
     Array.from({ length: size }, (_, index) => createEntry(formatKey(index))),
   );
   const pages = new RangePager();
-  let scanned = 0;
+  let [scanned, calls] = [0, 0];
   const read = (interval: KeyInterval, shape: RangeShape) => {
     const count = state.range(interval, {}).entries.length;
     scanned += count;
+    calls += 1;
     return Promise.resolve({ page: state.range(interval, shape), count });
   };
   return {
+    countCalls: () => calls,
     put: (index: number) =>
       state.apply(state.revision + 1, [{ type: "put", entry: createEntry(formatKey(index)), previous: null }]),
     remove: (index: number) =>
@@ -68,6 +70,13 @@ test("returns the correct head of a draining queue and rarely scans the whole qu
     if (index % 10 === 9) costs.push(await cost(head));
   }
   assert.equal(costs.slice(0, 90).filter((keys) => keys > 300).length, 5);
+});
+
+test("reads what follows the keys of a large range in one call", async () => {
+  const { cost, countCalls } = start(3_000);
+  await cost({ limit: 10 });
+  await cost({ limit: 1 }, { ...all, start: "t/1" });
+  assert.equal(countCalls(), 2);
 });
 
 test("does not narrow a small range", async () => {

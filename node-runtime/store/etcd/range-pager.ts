@@ -35,8 +35,10 @@ function getThresholds(limit: number, { order, keysOnly = false }: RangeShape): 
 
 /** Returns the part of a range whose keys start with the first `length` characters of the bound that a page starts at. */
 function narrowToPrefix({ start, end }: KeyInterval, { order }: RangeShape, length: number): KeyInterval | undefined {
-  const prefix = (order === "descending" ? (end ?? "") : start).slice(0, Math.max(0, length));
-  if (prefix === "" || !prefix.isWellFormed()) return undefined;
+  const bound = order === "descending" ? (end ?? "") : start;
+  const prefix = bound.slice(0, Math.max(0, length));
+  // A shorter bound does not continue the previous page, and widening it step by step would only cost calls.
+  if (prefix === "" || bound.length < length || !prefix.isWellFormed()) return undefined;
   if (order === "descending")
     return compareKeys(prefix, start) > 0 && prefix !== end ? { start: prefix, end } : undefined;
   const prefixEnd = getPrefixEnd(prefix);
