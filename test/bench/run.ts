@@ -11,7 +11,7 @@
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
- * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster`, `growth` and `tasks`.
+ * - `--program FILE`: another build of the node, such as an earlier release. `fault-tolerance`, `kubernetes` and `inference-soak` ignore it.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
@@ -103,7 +103,7 @@ if (values.only === undefined || values.only === "tasks") {
   if (!values.json) process.stdout.write(`${describeTasks(tasks)}\n`);
 }
 if (values.only === undefined || values.only === "inference") {
-  const comparison = await measureInference(seconds, select("targets", targetNames));
+  const comparison = await measureInference(seconds, program, select("targets", targetNames));
   report["inference"] = comparison;
   if (comparison.targets.some(({ unavailable }) => unavailable !== null)) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeInference(comparison)}\n`);

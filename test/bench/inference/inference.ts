@@ -87,17 +87,19 @@ const mockModel = { models: [{ name: "mock:latest" }], loaded: ["mock:latest"], 
 /**
  * Measures every target.
  * @param seconds duration of each measurement
+ * @param program the node's bundle
  * @param only the targets to measure
  */
 export async function measureInference(
   seconds: number,
+  program: string,
   only: readonly TargetName[] = targetNames,
 ): Promise<InferenceReport> {
   const pins = planPinning();
   const targets: TargetReport[] = [];
   let direct: TargetReport | undefined;
   for (const name of only) {
-    const report = await measureTarget(name, { pins, seconds, direct });
+    const report = await measureTarget(name, { pins, seconds, program, direct });
     if (name === "direct") direct = report;
     targets.push(report);
   }
@@ -107,11 +109,12 @@ export async function measureInference(
 interface Conditions {
   pins: Pinning;
   seconds: number;
+  program: string;
   direct: TargetReport | undefined;
 }
 
 async function measureTarget(name: TargetName, conditions: Conditions): Promise<TargetReport> {
-  const { pins, seconds, direct } = conditions;
+  const { pins, seconds, program, direct } = conditions;
   const report: TargetReport = {
     name,
     unavailable: null,
@@ -124,7 +127,7 @@ async function measureTarget(name: TargetName, conditions: Conditions): Promise<
   };
   const mock = await startMockProcess({ ...mockModel, tokens: 16 }, pins.others);
   try {
-    const target = await startTarget(name, [mock.port], { pins });
+    const target = await startTarget(name, [mock.port], { pins, program });
     try {
       const start = await readTargetRss(target);
       await warmUp(pins, target, name === "quorumkit" ? warmSeconds : seconds);
@@ -230,12 +233,15 @@ async function measureCapacity(pins: Pinning, target: Target, seconds: number): 
   };
 }
 
-async function measureFailover(name: TargetName, { pins, seconds }: Conditions): Promise<TargetReport["failure"]> {
+async function measureFailover(
+  name: TargetName,
+  { pins, seconds, program }: Conditions,
+): Promise<TargetReport["failure"]> {
   const behaviour = { ...mockModel, stamps: true, tokens, tokensPerSecond, firstTokenMilliseconds: 20 };
   const mocks = await Promise.all([startMockProcess(behaviour, pins.others), startMockProcess(behaviour, pins.others)]);
   try {
     const upstreams = mocks.map(({ port }) => port);
-    const target = await startTarget(name, upstreams, { pins });
+    const target = await startTarget(name, upstreams, { pins, program });
     try {
       const half = Math.max(seconds, 3);
       const part = (stream: boolean, rate: number): Promise<LoadResult> =>
@@ -254,9 +260,9 @@ async function measureFailover(name: TargetName, { pins, seconds }: Conditions):
   }
 }
 
-async function rssWithP2p({ pins, seconds }: Conditions, mock: MockProcess): Promise<number | null> {
+async function rssWithP2p({ pins, seconds, program }: Conditions, mock: MockProcess): Promise<number | null> {
   await mock.set({ stamps: false, tokens: 16, tokensPerSecond: 0 });
-  const target = await startTarget("quorumkit", [mock.port], { pins, p2p: true });
+  const target = await startTarget("quorumkit", [mock.port], { pins, program, p2p: true });
   try {
     await warmUp(pins, target, seconds);
     return await readTargetRss(target);

@@ -3,7 +3,6 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { bundleRuntime } from "../../../toolchain/release/bundle.ts";
 import { freePorts } from "../../support/ports.ts";
 import { ensureDebianPackages } from "../../support/toolchain.ts";
 import { until } from "../../support/until.ts";
@@ -28,6 +27,8 @@ interface ProxyOptions {
   upstreams: readonly number[];
   /** Whether the gateway runs its p2p host. */
   p2p: boolean;
+  /** The node's bundle. */
+  program: string;
 }
 
 interface ProxyLauncher {
@@ -53,13 +54,11 @@ const launchers: Readonly<Record<Exclude<TargetName, "direct">, ProxyLauncher>> 
     ready: "/health/liveliness",
   },
   quorumkit: {
-    command: async ({ directory, port, upstreams, p2p }) => {
+    command: async ({ directory, port, upstreams, p2p, program }) => {
       const file = join(directory, "node.yaml");
       const [metrics = 0, p2pPort = 0] = await freePorts(2);
       await writeFile(file, stringify(gatewayConfig({ directory, port, upstreams, p2p, metrics, p2pPort })));
-      // Use the bundle, as shipped.
-      const { entry } = await bundleRuntime(join(directory, "runtime"));
-      return [process.execPath, entry, "start", "--config", file];
+      return [process.execPath, program, "start", "--config", file];
     },
     ready: "/api/v1/ready",
   },
@@ -72,7 +71,7 @@ const startTimeout = 180_000;
 export async function startTarget(
   name: TargetName,
   upstreams: readonly number[],
-  { pins, p2p = false }: { pins: Pinning; p2p?: boolean },
+  { pins, program, p2p = false }: { pins: Pinning; program: string; p2p?: boolean },
 ): Promise<Target> {
   if (name === "direct") {
     return { name, ports: [...upstreams], pid: undefined, stop: () => Promise.resolve() };
@@ -80,27 +79,27 @@ export async function startTarget(
   const launcher = launchers[name];
   const directory = await mkdtemp(join(tmpdir(), `quorumkit-bench-${name}-`));
   const [port = 0] = await freePorts(1);
-  const command = await launcher.command({ directory, port, upstreams, p2p });
+  const command = await launcher.command({ directory, port, upstreams, p2p, program });
   const log = join(directory, "log");
-  const program = startProgram([...pins.proxy, ...command], { log, environment: launcher.environment ?? {} });
+  const proxy = startProgram([...pins.proxy, ...command], { log, environment: launcher.environment ?? {} });
   const stop = async (): Promise<void> => {
-    await program.stop();
+    await proxy.stop();
     await rm(directory, { recursive: true, force: true });
   };
   try {
     const ready = until(`${name} answers (its log: ${log})`, startTimeout, async () => {
       return ((await respondsOk(port, launcher.ready)) && (await servesChat(port))) || undefined;
     });
-    const ended = program.ended.then((code) => {
+    const ended = proxy.ended.then((code) => {
       throw new Error(`${name} ended with ${code} before it answered; its log: ${log}`);
     });
     for (const promise of [ready, ended]) promise.catch(() => undefined);
     await Promise.race([ready, ended]);
   } catch (error) {
-    await program.stop();
+    await proxy.stop();
     throw error;
   }
-  return { name, ports: [port], pid: program.process.pid, stop };
+  return { name, ports: [port], pid: proxy.process.pid, stop };
 }
 
 async function respondsOk(port: number, path: string): Promise<boolean> {
@@ -157,7 +156,7 @@ ${upstreams.map((upstream) => `    server 127.0.0.1:${upstream} max_fails=1 fail
 }
 
 function gatewayConfig(
-  start: Omit<ProxyOptions, "directory"> & { directory: string; metrics: number; p2pPort: number },
+  start: Omit<ProxyOptions, "program"> & { metrics: number; p2pPort: number },
 ): Record<string, unknown> {
   return {
     system: "ollamamax",
