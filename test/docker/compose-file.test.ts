@@ -15,7 +15,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { createCertificate, getServedName } from "./served-certificate.ts";
-import { balancerPort, ensureSwarm, forwardBalancer } from "./swarm.ts";
+import { balancerPort, ensureSwarm, forwardBalancer, labelHost } from "./swarm.ts";
 
 const compose = process.env["QUORUMKIT_DOCKER_COMPOSE"] ?? "docker-compose";
 const token = "an-admin-token-that-is-long-enough-for-it";
@@ -275,8 +275,7 @@ describe("a cluster from its compose file", () => {
 describe("a swarm from its stack file", () => {
   const file = join(folder, "bills", "stack.yaml");
   let sections: Record<string, unknown>;
-
-  const connectBalancer = async () => createNodeClient(await forwardBalancer(docker, "bills", resources), token);
+  let balancer: ReturnType<typeof createNodeClient>;
 
   /** The images exist only on this host. */
   const deploy = () => docker.docker("stack", "deploy", "--resolve-image", "never", "--compose-file", file, "bills");
@@ -293,15 +292,14 @@ describe("a swarm from its stack file", () => {
     };
     writeStack("bills", sections);
     await ensureSwarm(docker, resources);
+    balancer = createNodeClient(await forwardBalancer(docker, "bills", resources), token);
     resources.defer(async () => {
       await tryRun("docker", ["--host", docker.host, "stack", "rm", "bills"]);
     });
   });
 
   test("all of its services run, and the load balancer accepts writes and reads", async (t) => {
-    const { before: labels } = JSON.parse(await writeFiles("bills", "--swarm", "--json")) as { before: string[] };
-    const swarmNode = (await docker.docker("info", "--format", "{{.Swarm.NodeID}}")).trim();
-    for (const label of labels) await docker.docker(...label.replace("MACHINE", swarmNode).split(" ").slice(1));
+    await labelHost(docker, await writeFiles("bills", "--swarm", "--json"));
     const started = performance.now();
     await deploy();
     await until("all services run", 120_000, async () => {
@@ -309,7 +307,6 @@ describe("a swarm from its stack file", () => {
       const lines = shown.trim().split("\n");
       return (lines.length > 3 && lines.every((line) => line.includes(" 1/1"))) || undefined;
     });
-    const balancer = await connectBalancer();
     await until("a write is taken", 60_000, async () => {
       await balancer.put("kept", "in the swarm");
       return true;
@@ -339,7 +336,6 @@ describe("a swarm from its stack file", () => {
       const now = await containers();
       return (now.length === 3 && now.every((id) => !old.has(id))) || undefined;
     });
-    const read = async () => (await connectBalancer()).get("kept");
-    assert.equal(await until("a read is answered", 60_000, read), "in the swarm");
+    assert.equal(await until("a read is answered", 60_000, () => balancer.get("kept")), "in the swarm");
   });
 });

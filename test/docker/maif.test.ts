@@ -11,7 +11,7 @@ import { folderFor } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
-import { ensureSwarm, forwardBalancer } from "./swarm.ts";
+import { ensureSwarm, forwardBalancer, labelHost } from "./swarm.ts";
 
 let docker: Docker;
 
@@ -111,10 +111,7 @@ test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
   const output = join(folderFor(t), "swarm");
   const command = ["cli/quorumkit.mjs", "compose-file", "--stack", "maif-compose", "--swarm", "--json"];
   const printed = await run(process.execPath, [...command, "--output", output], { cwd: root });
-  const host = (await docker.docker("info", "--format", "{{.Swarm.NodeID}}")).trim();
-  for (const label of (JSON.parse(printed) as { before: string[] }).before) {
-    await docker.docker(...label.replace("MACHINE", host).split(" ").slice(1));
-  }
+  await labelHost(docker, printed);
   const file = join(output, "stack.yaml");
   await docker.docker("stack", "deploy", "--resolve-image", "never", "--compose-file", file, "maif");
   resources.defer(async () => {
