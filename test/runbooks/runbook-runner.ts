@@ -149,10 +149,7 @@ function shortenDurations({ name, rules }: RuleGroup): RuleGroup {
     rules: rules.map((rule) => ({
       ...rule,
       expression: rule.expression
-        .replaceAll(
-          /\[\d+[mhd]\]/g,
-          `[${rule.expression.includes("changes(process_start_time") ? restartWindow : window}]`,
-        )
+        .replaceAll(/\[\d+[mhd]\]/g, `[${"alert" in rule && rule.alert === "NodeRestarting" ? restartWindow : window}]`)
         .replaceAll(/offset \d+[mhd]/g, `offset ${window}`),
       ...("for" in rule ? { for: holdDuration } : {}),
       ...("keepFiringFor" in rule ? { keepFiringFor: holdDuration } : {}),
