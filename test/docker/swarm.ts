@@ -1,8 +1,9 @@
-/** A swarm of one host that listens only on localhost. */
+/** A swarm of one host that only this host can reach. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, isIPv4, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
+import { run } from "../support/command.ts";
 import type { Docker } from "../support/docker.ts";
 import { freePorts } from "../support/ports.ts";
 
@@ -12,8 +13,15 @@ export const balancerPort = 8000;
 /** Creates the swarm, unless the daemon is in one. */
 export async function ensureSwarm({ docker }: Docker, resources: AsyncDisposableStack): Promise<void> {
   if ((await docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() !== "inactive") return;
-  const address = `127.0.0.1:${(await freePorts(1)).join("")}`;
-  await docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address);
+  const [managerPort = "", dataPort = ""] = (await freePorts(2)).map(String);
+  // The kernel binds the overlay network's port to all addresses.
+  const rule = ["INPUT", "!", "-i", "lo", "-p", "udp", "--dport", dataPort, "-j", "DROP"];
+  await run("iptables", ["--wait", "--insert", ...rule]);
+  resources.defer(async () => {
+    await run("iptables", ["--wait", "--delete", ...rule]);
+  });
+  const address = `127.0.0.1:${managerPort}`;
+  await docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address, "--data-path-port", dataPort);
   resources.defer(async () => {
     await docker("swarm", "leave", "--force");
   });
