@@ -50,10 +50,14 @@ test("a long-lived request counts once, and until its response closes", () => {
   const createReply = () => ({ raw: new EventEmitter() }) as FastifyReply;
   const [first, second, third] = [createReply(), createReply(), createReply()];
   for (const reply of [first, first, second, second]) limiter.hold(reply);
-  assert.throws(() => limiter.hold(third), /2 long polls, streams and transfers are open/);
+  assert.throws(() => {
+    limiter.hold(third);
+  }, /2 long polls, streams and transfers are open/);
   first.raw.emit("close");
   limiter.hold(third);
-  assert.throws(() => limiter.hold(createReply()), { code: "overloaded" });
+  assert.throws(() => {
+    limiter.hold(first);
+  }, /2 long polls/);
 });
 
 test("by default, all watches and all waiting claims leave connections for other requests", () => {
