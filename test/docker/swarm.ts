@@ -10,17 +10,19 @@ import { freePorts } from "../support/ports.ts";
 /** The `http_port` that a stack needs for {@link forwardBalancer}. It is MAIF's default. */
 export const balancerPort = 8000;
 
+/** Not the default, which other overlay networks may use. It is fixed, because Docker leaves firewall rules for each port behind. */
+const dataPort = "14789";
+
 /** Creates the swarm, unless the daemon is in one. */
 export async function ensureSwarm({ docker }: Docker, resources: AsyncDisposableStack): Promise<void> {
   if ((await docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() !== "inactive") return;
-  const [managerPort = "", dataPort = ""] = (await freePorts(2)).map(String);
   // The kernel binds the overlay network's port to all addresses.
   const rule = ["INPUT", "!", "-i", "lo", "-p", "udp", "--dport", dataPort, "-j", "DROP"];
   await run("iptables", ["--wait", "--insert", ...rule]);
   resources.defer(async () => {
     await run("iptables", ["--wait", "--delete", ...rule]);
   });
-  const address = `127.0.0.1:${managerPort}`;
+  const address = `127.0.0.1:${(await freePorts(1)).join("")}`;
   await docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address, "--data-path-port", dataPort);
   resources.defer(async () => {
     await docker("swarm", "leave", "--force");
