@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, isIPv4, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
-import { run } from "../support/command.ts";
-import type { Docker } from "../support/docker.ts";
+import { type Docker, insertFirewallRule } from "../support/docker.ts";
 import { freePorts } from "../support/ports.ts";
 
 /** The `http_port` that a stack needs for {@link forwardBalancer}. It is MAIF's default. */
@@ -17,11 +16,7 @@ const dataPort = "14789";
 export async function ensureSwarm({ docker }: Docker, resources: AsyncDisposableStack): Promise<void> {
   if ((await docker("info", "--format", "{{.Swarm.LocalNodeState}}")).trim() !== "inactive") return;
   // The kernel binds the overlay network's port to all addresses.
-  const rule = ["INPUT", "!", "-i", "lo", "-p", "udp", "--dport", dataPort, "-j", "DROP"];
-  await run("iptables", ["--wait", "--insert", ...rule]);
-  resources.defer(async () => {
-    await run("iptables", ["--wait", "--delete", ...rule]);
-  });
+  resources.defer(await insertFirewallRule(["INPUT", "!", "-i", "lo", "-p", "udp", "--dport", dataPort, "-j", "DROP"]));
   const address = `127.0.0.1:${(await freePorts(1)).join("")}`;
   await docker("swarm", "init", "--advertise-addr", address, "--listen-addr", address, "--data-path-port", dataPort);
   resources.defer(async () => {

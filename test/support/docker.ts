@@ -125,9 +125,14 @@ async function forwardBetweenContainers(): Promise<() => Promise<void>> {
   const rule = ["FORWARD", "--source", addressPool, "--destination", addressPool, "--jump", "ACCEPT"];
   const policy = await tryRun("iptables", ["--list-rules", "FORWARD"]).catch(() => undefined);
   if (policy?.stdout.includes("-P FORWARD DROP") !== true) return () => Promise.resolve();
-  await run("iptables", ["--insert", ...rule]);
+  return insertFirewallRule(rule);
+}
+
+/** @returns a function that deletes the rule */
+export async function insertFirewallRule(rule: string[]): Promise<() => Promise<void>> {
+  await run("iptables", ["--wait", "--insert", ...rule]);
   return async () => {
-    await run("iptables", ["--delete", ...rule]);
+    await run("iptables", ["--wait", "--delete", ...rule]);
   };
 }
 
