@@ -10,7 +10,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { median } from "../../node-runtime/fault-tolerance/detection/statistics.ts";
-import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import {
   createCluster,
   createNodeSetup,
@@ -123,16 +122,15 @@ export interface FaultToleranceReport {
  * Measures a single node, then three members.
  * @param seconds a quarter of each measurement's duration
  */
-export async function measureFaultTolerance(seconds: number): Promise<FaultToleranceReport> {
+export async function measureFaultTolerance(seconds: number, program: string): Promise<FaultToleranceReport> {
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-backups-"));
   try {
     const passwordFile = join(folder, "password");
     await writeFile(passwordFile, "the password of the backups of a bench", { mode: 0o600 });
     const [singleBackups, clusterBackups] = [join(folder, "lone"), join(folder, "cluster")];
     for (const backups of [singleBackups, clusterBackups]) await mkdir(backups);
-    const { entry } = await bundleRuntime(join(folder, "runtime"));
-    const single = await compare(setups.lone, seconds, createConfigs(singleBackups, passwordFile), entry);
-    const cluster = await compare(setups.members, seconds, createConfigs(clusterBackups, passwordFile), entry);
+    const single = await compare(setups.lone, seconds, createConfigs(singleBackups, passwordFile), program);
+    const cluster = await compare(setups.members, seconds, createConfigs(clusterBackups, passwordFile), program);
     return { lone_node: single, cluster, aims, within: [single, cluster].every(meetsTargets) };
   } finally {
     await rm(folder, { recursive: true, force: true });

@@ -11,7 +11,7 @@
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
- * - `--program FILE`: another build of the node, such as an earlier release. `fault-tolerance`, `kubernetes` and `inference-soak` ignore it.
+ * - `--program FILE`: another build of the node, such as an earlier release. `kubernetes` and `inference-soak` ignore it.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
@@ -120,7 +120,7 @@ if (values.only === undefined || values.only === "artifacts") {
 }
 if (values.only === undefined || values.only === "fault-tolerance") {
   process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
-  const comparison = await measureFaultTolerance(seconds);
+  const comparison = await measureFaultTolerance(seconds, program);
   report["fault_tolerance"] = comparison;
   if (!values.json) process.stdout.write(`${describeFaultTolerance(comparison)}\n`);
 }
