@@ -56,7 +56,7 @@ test("a long-lived request counts once, and until its response closes", () => {
   first.raw.emit("close");
   limiter.hold(third);
   assert.throws(() => {
-    limiter.hold(first);
+    limiter.hold(createReply());
   }, /2 long polls/);
 });
 
