@@ -55,9 +55,12 @@ test("a long-lived request counts once, and until its response closes", () => {
   }, /2 long polls, streams and transfers are open/);
   first.raw.emit("close");
   limiter.hold(third);
-  assert.throws(() => {
-    limiter.hold(createReply());
-  }, /2 long polls/);
+  assert.throws(
+    () => {
+      limiter.hold(createReply());
+    },
+    { code: "overloaded", message: /2 long polls/ },
+  );
 });
 
 test("by default, all watches and all waiting claims leave connections for other requests", () => {
