@@ -42,7 +42,7 @@ function fold(text: string): string {
     text
       .replaceAll(excessMarks, "$1")
       // Both end a word: the trademark sign would become letters, and Persian writes a non-joiner before its suffixes.
-      .replaceAll(/™|(?<=[\u0600-\u06ff])\u200c/g, " ")
+      .replaceAll(/\u2122|(?<=[\u0600-\u06ff])\u200c/g, " ")
       .normalize("NFKD")
       .replaceAll(ignored, "")
       // JavaScript has no case folding. The round trip through uppercase turns ẞ and ß into ss.
