@@ -109,6 +109,16 @@ test("the node's programs run confined, as that user", async () => {
   assert.match(await runIn(nodeImage, ["setpriv", "--pdeathsig", "TERM", "etcd", "--version"]), /^etcd Version/);
 });
 
+test("the node image has only the native addons of its own platform, and they load", async () => {
+  const load = `
+    const files = require("node:fs").globSync("/opt/quorumkit/addons/**/*.node");
+    files.forEach((file) => require(file));
+    console.log(JSON.stringify(files));`;
+  assert.deepEqual(JSON.parse(await runIn(nodeImage, ["node", "-e", load])), [
+    `/opt/quorumkit/addons/usearch/prebuilds/linux-${process.arch}/usearch.node`,
+  ]);
+});
+
 test("the load balancer has nginx with HTTP/2, TLS and stub_status, and the command that runs it", async () => {
   const nginx = await runIn(loadBalancerImage, ["nginx", "-V"]);
   assert.match(nginx, /^nginx version: nginx\/1\./);
