@@ -37,8 +37,9 @@ test("detects a secret in a comment despite Markdown escaping, but not after mas
         { order: [`It is ${text}.`] },
       ]) {
         const stack = stackPreview({ verdict: "hot", ...part });
+        // A secret of several lines continues in a code block, whose label would hide it from the search.
         const [plain = "", masked = ""] = [stack, maskPreview(stack, [text])].map((each) =>
-          previewMarkdown(createPreview([each]), { limit: 60_000 }),
+          previewMarkdown(createPreview([each]), { limit: 60_000 }).replaceAll(/^ *`{3,}text$/gm, ""),
         );
         assert.ok(containsSecret(plain, [text]), plain);
         assert.ok(!containsSecret(masked, [text]), masked);
