@@ -272,11 +272,14 @@ describe("with the OnDelete strategy", () => {
     assert.deepEqual(removed(), ["orders-1 uid-orders-1"]);
   });
 
-  test("applies the timeout to each pod", async () => {
+  test("applies the timeout to each pod", async (t) => {
+    t.mock.timers.enable({ apis: ["Date"], now: Date.now() });
     simulateReplacement();
     let polls = 0;
     kubernetes.onGet = (path) => {
-      if (path === setPath) polls += 1;
+      if (path !== setPath) return;
+      polls += 1;
+      t.mock.timers.tick(20);
       // Each pod uses most of the timeout.
       statefulSet({ updateRevision: "r2", availableReplicas: polls % 6 === 0 ? 3 : 2 }, 2, "OnDelete");
     };
