@@ -1,4 +1,4 @@
-/** Password rotation. These tests run scrypt for every attempt, which is too slow for the unit tests. */
+/** Key creation and password rotation. These tests run scrypt for every attempt, which is too slow for the unit tests. */
 import assert from "node:assert/strict";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -154,4 +154,15 @@ test("a reader does not rotate the password", async (t) => {
   const before = await readFiles(path);
   await openRepository(folderSettings(path, { password: "new", formerPasswords: ["old"], create: false }));
   assert.deepEqual(await readFiles(path), before);
+});
+
+test("concurrent key creation ends with a single shared key", async () => {
+  using folder = temporaryFolder();
+  const opened = await Promise.all(Array.from({ length: 4 }, () => openRepository(folderSettings(folder.path))));
+  for (const [index, repository] of opened.entries()) {
+    await repository.writeFull(createImage(new Map([["kv/a", String(index)]]), 1 + index, noon), testWriter);
+  }
+  const { backups, problems } = await (await openRepository(folderSettings(folder.path))).list();
+  assert.deepEqual([backups.length, problems], [4, []]);
+  assert.deepEqual(readdirSync(join(folder.path, "orders")).sort(), ["full", "key"]);
 });

@@ -205,17 +205,6 @@ test("trusts a coverage marker only if it was written with the repository key", 
   }
 });
 
-test("concurrent key creation ends with a single shared key", async () => {
-  using folder = temporaryFolder();
-  const opened = await Promise.all(Array.from({ length: 4 }, () => openRepository(folderSettings(folder.path))));
-  for (const [index, repository] of opened.entries()) {
-    await repository.writeFull(createImage(new Map([["kv/a", String(index)]]), 1 + index, noon), testWriter);
-  }
-  const { backups, problems } = await (await openRepository(folderSettings(folder.path))).list();
-  assert.deepEqual([backups.length, problems], [4, []]);
-  assert.deepEqual(readdirSync(join(folder.path, "orders")).sort(), ["full", "key"]);
-});
-
 test("rethrows a store error unchanged and leaves no objects behind", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));

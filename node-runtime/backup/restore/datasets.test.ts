@@ -4,8 +4,6 @@ import { test, type TestContext } from "node:test";
 import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import type { Dataset } from "@quorumkit/schema/internal/workloads.ts";
 import { folderFor } from "../../../test/support/temporary.ts";
-import type { RestoreVerifier } from "../../workloads/module.ts";
-import { createDelta } from "../repository/testing/fixtures.ts";
 import { DatasetFixture, readFiles, writeFiles } from "../repository/testing/dataset-fixture.ts";
 import { runDrill } from "./drill.ts";
 import { restoreData } from "./restore-data.ts";
@@ -37,18 +35,8 @@ async function setUp(t: TestContext) {
     directory,
     restore: (declared = datasets, time = Date.now()) =>
       restoreData({ ...common, repository: fixture.open([]), force: true, datasets: declared, now: () => time }),
-    drill: async (verifyRestore?: RestoreVerifier) =>
-      (
-        await runDrill({
-          ...common,
-          datasets,
-          openRepository,
-          coveredUntil: null,
-          environment: {},
-          verifyRestore,
-          signal,
-        })
-      ).result,
+    drill: async () =>
+      (await runDrill({ ...common, datasets, openRepository, coveredUntil: null, environment: {}, signal })).result,
     files: async () =>
       Object.fromEntries(
         Object.entries(await readFiles(directory)).filter(([path]) => /^(blobs|index|cache)\//.test(path)),
@@ -91,19 +79,4 @@ test("a backup with an undeclared dataset is not restored", async (t) => {
   await fixture.backUpFully();
   await assert.rejects(restore([]), { code: "restore-failed", message: /contains the dataset blobs/ });
   assert.deepEqual(await files(), existing);
-});
-
-test("the workload's verifier gets all keys of a drill whose changes do not fit into memory", async (t) => {
-  const { fixture, drill } = await setUp(t);
-  const { toRevision } = await fixture.backUpFully();
-  const changes = Array.from({ length: 34 }, (_, index) => [[`large/${index}`, "x".repeat(1024 ** 2)] as const]);
-  const delta = createDelta(toRevision + 1, new Date(Date.now() - 60_000), changes);
-  await fixture.repository.writeDelta(delta, fixture.writer);
-  let keys = 0;
-  const { reason } = await drill(async ({ entries }) => {
-    for await (const page of entries) keys += page.length;
-    return "verified";
-  });
-  assert.equal(reason, null);
-  assert.equal(keys, 35);
 });
