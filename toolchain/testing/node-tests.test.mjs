@@ -75,6 +75,23 @@ test("files that share a process keep their own hooks, names and failures", asyn
   assert.equal(passed, 4);
 });
 
+test("subfolders share the process of their second-level folder, and workloads have one each", async (context) => {
+  const names = ["a/b/one", "a/b/c/two", "a/d/one", "a/workloads/b/one", "a/workloads/b/c/two", "a/workloads/d/one"];
+  const source = 'test("pid", (t) => t.diagnostic(`${import.meta.filename} ${process.pid}`));';
+  const files = Object.fromEntries(names.map((name) => [`${name}.test.mjs`, source]));
+  const { notes = [] } = await runFiles(context, files, process.env, { sharesProcesses: true });
+  const pids = names.map((name) =>
+    notes
+      .find((note) => note.includes(`/${name}.test.mjs `))
+      ?.split(" ")
+      .at(-1),
+  );
+  assert.deepEqual(
+    pids.map((pid) => pids.indexOf(pid)),
+    [0, 0, 2, 3, 3, 5],
+  );
+});
+
 test("a file that ends a shared process fails the run", async (context) => {
   const files = { "a.test.mjs": 'test("one", () => process.exit(0));', "b.test.mjs": 'test("two", () => {});' };
   assert.equal((await runFiles(context, files, process.env, { sharesProcesses: true })).failed, 1);

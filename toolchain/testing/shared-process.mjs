@@ -1,6 +1,6 @@
 /**
- * Runs the test files of one folder in one process. They import mostly the same modules, and loading those once per file
- * would take a third of the unit tests' time.
+ * Runs the test files of one folder and its subfolders in one process. They import mostly the same modules, and loading
+ * those once per file would take a third of the unit tests' time.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -14,8 +14,11 @@ export const wrapperPrefix = "test file ";
 /** A test file that depends on the state of its process starts a line with this comment, and gives the reason after it. */
 const ownProcessComment = /^\/\/ Runs in its own process/m;
 
+/** The first two levels of a folder. `workloads` does not count, because its tests would keep one process busy for too long. */
+const sharedFolder = /^[^/]+(\/workloads)?(\/[^/]+)?/;
+
 /**
- * Writes one entry point per folder into `directory`.
+ * Writes one entry point per shared folder into `directory`.
  * @param {string} root
  * @param {readonly string[]} files
  * @param {string} directory
@@ -24,8 +27,10 @@ const ownProcessComment = /^\/\/ Runs in its own process/m;
 export function groupByFolder(root, files, directory) {
   /** @type {Map<string, string[]>} */
   const groups = new Map();
-  for (const file of files.map((name) => resolve(root, name))) {
-    const key = ownProcessComment.test(readFileSync(file, "utf8")) ? file : dirname(file);
+  for (const name of files) {
+    const file = resolve(root, name);
+    const folder = sharedFolder.exec(dirname(name))?.[0];
+    const key = folder === undefined || ownProcessComment.test(readFileSync(file, "utf8")) ? file : folder;
     groups.set(key, [...(groups.get(key) ?? []), file]);
   }
   return [...groups.values()].flatMap((group, index) => {
