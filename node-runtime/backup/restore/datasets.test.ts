@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readdir, rm } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
-import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import type { Dataset } from "@quorumkit/schema/internal/workloads.ts";
 import { folderFor } from "../../../test/support/temporary.ts";
+import { testConfig } from "../../node/testing/in-process-node.ts";
 import { DatasetFixture, readFiles, writeFiles } from "../repository/testing/dataset-fixture.ts";
 import { runDrill } from "./drill.ts";
 import { restoreData } from "./restore-data.ts";
@@ -20,13 +20,7 @@ async function setUp(t: TestContext) {
   await writeFiles(fixture.data, { "blobs/a": "one" });
   const directory = folderFor(t);
   await writeFiles(directory, existing);
-  const wire = {
-    system: "coordinator",
-    node: { id: "n1" },
-    cluster: { name: "orders" },
-    storage: { data_dir: directory },
-  };
-  const config: NodeConfig = readNodeConfig(wire).value ?? assert.fail("the config is invalid");
+  const config = testConfig(directory, { node: { id: "n1" }, cluster: { name: "orders" } });
   const common = { config, backupId: "latest", onProgress: () => undefined };
   const { signal } = t;
   const openRepository = () => Promise.resolve(fixture.open([]));
