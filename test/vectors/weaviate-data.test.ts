@@ -25,10 +25,12 @@ const quickIndex = { index: { hnsw: { m: 16, ef_construction: 64 } } };
 async function listAll(client: VectorClient): Promise<unknown[]> {
   const documents: unknown[] = [];
   for (let cursor: unknown = ""; typeof cursor === "string";) {
-    const { status, body } = await client.send(
-      "GET",
-      `documents?limit=1000&include_vector=true${cursor && `&cursor=${cursor}`}`,
-    );
+    const path = `documents?limit=1000&include_vector=true${cursor && `&cursor=${cursor}`}`;
+    // After an import or a restore, members are ready before they have compared their replicas with etcd.
+    const { status, body } = await until("the replicas have caught up", 120_000, async () => {
+      const response = await client.send("GET", path);
+      return String(response.body["detail"]).includes("replicas are catching up") ? undefined : response;
+    });
     assert.equal(status, 200, JSON.stringify(body));
     documents.push(...(body["documents"] as unknown[]));
     cursor = body["next_cursor"];
