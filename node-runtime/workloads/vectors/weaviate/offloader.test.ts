@@ -9,7 +9,7 @@ import { Offloader } from "./offloader.ts";
 async function offload(
   t: TestContext,
   replicas: boolean[],
-  { suspectBefore = 0, maxBacklogBytes = 100, isRejected = false } = {},
+  { suspectBefore = 0, maxBacklogBytes = 100, isRejected = false, isIndexed = true } = {},
 ): Promise<string> {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   t.after(() => store.close());
@@ -24,7 +24,7 @@ async function offload(
   };
   const offloader = new Offloader(
     { store, mirror, settings: () => ({ weaviate: { offloadAfter: 0, maxBacklogBytes } }) } as never,
-    { delete: () => undefined, readFrom: (hasDocument: boolean) => [hasDocument ? "{}" : undefined] } as never,
+    { delete: () => undefined, inspect: (hasDocument: boolean) => [hasDocument ? { isIndexed } : undefined] } as never,
     (_, level) => (replicas.length >= (level === "all" ? 3 : 2) ? (replicas as never) : undefined),
   );
   offloader.add({ uid: "1", since: revision, written: [{ id: "a", revision }], obsolete: [], bytes: 2 });
@@ -50,4 +50,8 @@ test("a document is written again if an instance has crashed since", async (t) =
 
 test("a rejected document stays in etcd, even if Weaviate has stored its object", async (t) => {
   assert.equal(await offload(t, [true, true, true], { isRejected: true }), "rewritten");
+});
+
+test("a document is written again if its vector is not in the index", async (t) => {
+  assert.equal(await offload(t, [true, true, true], { isIndexed: false }), "rewritten");
 });

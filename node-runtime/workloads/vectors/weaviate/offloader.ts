@@ -4,7 +4,7 @@
  *
  * A crash can leave a replica with an object that is missing from its indexes. Weaviate neither detects that, nor indexes the
  * same object again. So if an instance crashes or a replica moves while changes are queued, their documents are written again as new
- * revisions.
+ * revisions. The same happens to a document whose vector is not in the index, which a cancelled write can cause.
  */
 import { formatReference, parseReference } from "../../../store/offloaded-store.ts";
 import type { Collection } from "../types.ts";
@@ -115,14 +115,12 @@ export class Offloader {
       entry === undefined || parseReference(entry.value) !== undefined ? [] : [toVersionedValue(entry)],
     );
     const expected = documents.map(toExpected);
-    const copies = await Promise.all(holders.map((client) => this.#objects.readFrom(client, uid, expected)));
+    const copies = await Promise.all(holders.map((client) => this.#objects.inspect(client, uid, expected)));
     const isSuspect = group.some((changes) => this.#isSuspect(changes));
     const stored = new Set(
       isSuspect
         ? []
-        : documents.filter(
-            ({ id }, at) => !mirror.isRejected(uid, id) && copies.every((copy) => copy[at] !== undefined),
-          ),
+        : documents.filter(({ id }, at) => !mirror.isRejected(uid, id) && copies.every((copy) => copy[at]?.isIndexed)),
     );
     const revision = await replaceValues(store, uid, documents, (document) =>
       stored.has(document) ? formatReference(document.revision, document.value) : document.value,
