@@ -56,7 +56,8 @@ export class Reconciler {
       const obsolete = await this.#selectObsolete(collection, versions);
       await this.#objects.delete(collection, obsolete);
       await this.#objects.deleteUnindexed(collection, obsolete);
-      deleted += obsolete.length;
+      // A failed `probeWrites` leaves objects without an ID, which are not documents.
+      deleted += obsolete.filter(({ id }) => id !== "").length;
     }
     return deleted;
   }
