@@ -227,9 +227,15 @@ export async function assertQdrantApi(client: VectorClient, seed: number): Promi
   assert.deepEqual(await client.searchIds({ query: payload.page_content }), [`${seed}`]);
 }
 
+interface ListedDocument {
+  id: string;
+  vector: number[];
+  metadata: { seed: number };
+}
+
 /** Follows the cursor to the end. */
-export async function listAll(client: VectorClient, filter: object = {}): Promise<{ id: string; vector: number[] }[]> {
-  const documents: { id: string; vector: number[] }[] = [];
+export async function listAll(client: VectorClient, filter: object = {}): Promise<ListedDocument[]> {
+  const documents: ListedDocument[] = [];
   const path = `documents?limit=700&include_vector=true&filter=${encodeURIComponent(JSON.stringify(filter))}`;
   for (let cursor: string | null = ""; cursor !== null;) {
     const { status, body } = await client.send("GET", `${path}&cursor=${cursor}`);

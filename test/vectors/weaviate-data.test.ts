@@ -15,6 +15,7 @@ import {
   dimension,
   documentOf,
   GrapeCluster,
+  listAll,
   seedsOf,
   untilRedundant,
   Writers,
@@ -22,20 +23,17 @@ import {
 
 const quickIndex = { index: { hnsw: { m: 16, ef_construction: 64 } } };
 
-async function listAll(client: VectorClient): Promise<unknown[]> {
-  const documents: unknown[] = [];
-  for (let cursor: unknown = ""; typeof cursor === "string";) {
-    const path = `documents?limit=1000&include_vector=true${cursor && `&cursor=${cursor}`}`;
-    // After an import or a restore, members are ready before they have compared their replicas with etcd.
-    const { status, body } = await until("the replicas have caught up", 120_000, async () => {
-      const response = await client.send("GET", path);
-      return String(response.body["detail"]).includes("replicas are catching up") ? undefined : response;
-    });
-    assert.equal(status, 200, JSON.stringify(body));
-    documents.push(...(body["documents"] as unknown[]));
-    cursor = body["next_cursor"];
+/**
+ * After an import or a restore, members are ready before they have compared their replicas with etcd.
+ * Does not use `until`, which would also retry a request that fails for another reason.
+ */
+async function untilCaughtUp(client: VectorClient): Promise<void> {
+  for (let retries = 60; ; retries -= 1) {
+    const { status, body } = await client.send("GET", "documents?limit=1");
+    if (status === 200) return;
+    assert.ok(retries > 0 && String(body["detail"]).includes("replicas are catching up"), JSON.stringify(body));
+    await delay(1_000);
   }
-  return documents;
 }
 
 test("a single node with 10,000 documents and 8 writers grows to three members", async (t) => {
@@ -71,9 +69,10 @@ test("a single node with 10,000 documents and 8 writers grows to three members",
   await untilRedundant(client, 3);
   const acknowledged = await writers.stop();
   await cluster.untilPlaced("node-3", 3);
+  await untilCaughtUp(cluster.client("node-3"));
   const after = await listAll(cluster.client("node-3"));
   assert.deepEqual(
-    after.filter((document) => (document as { metadata: { seed: number } }).metadata.seed < 10_000),
+    after.filter((document) => document.metadata.seed < 10_000),
     before,
   );
   await assertFound(cluster.client("node-2"), acknowledged);
@@ -143,6 +142,7 @@ test("a backup of more documents than etcd holds passes a drill, and restores to
   assert.equal(drill.code, 0, drill.errors);
 
   const assertRestored = async (target: VectorClient): Promise<void> => {
+    await untilCaughtUp(target);
     assert.deepEqual(await listAll(target), expected);
     assert.deepEqual(await search(target), results);
     assert.equal((await target.send("GET", "collections/large")).body["documents"], 160);
