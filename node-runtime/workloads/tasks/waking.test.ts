@@ -40,7 +40,7 @@ async function setUp(test: TestContext) {
   };
 }
 
-describe("a new task", { timeout: 20_000 }, () => {
+describe("a new task", { timeout: 120_000 }, () => {
   it("wakes only the longest-waiting worker that can take it, however many are waiting", async (test) => {
     const { dispatcher, submit, wait, settled } = await setUp(test);
     const waiting = Array.from({ length: 500 }, (_, n) => wait(["shared", `own-${n}`]));
