@@ -92,7 +92,8 @@ test("admission policy expressions pass type checking", async () => {
     .map(({ metadata }) => metadata.name);
   assert.equal(names.length, 5);
   for (const name of names) {
-    const status = await until(`${name} is checked`, 60_000, async () => {
+    // The policies are checked concurrently, so the first wait covers all five.
+    const status = await until(`${name} is checked`, 300_000, async () => {
       const text = await kubernetes.kubectl("get", "validatingadmissionpolicy", name, "--output", "json");
       const policy = JSON.parse(text) as { status?: { observedGeneration?: number; typeChecking?: object } };
       return policy.status?.observedGeneration === undefined ? undefined : policy.status;

@@ -38,8 +38,8 @@ export interface KubernetesOptions {
   /** Third-party CRDs to install. Default: none. */
   customResources?: readonly CrdProject[];
   /**
-   * Whether admission policy expressions are type-checked, with the result in their status. This takes a minute of CPU time
-   * for some quorumkit clusters. Default: false.
+   * Whether admission policy expressions are type-checked, with the result in their status. This is slow: see
+   * `docs/kubernetes.md`. Default: false.
    */
   checksPolicies?: boolean;
   /** Aborts the startup and tears down whatever was started. */
