@@ -161,14 +161,18 @@ test("reports an unreachable node and recovers when it is back", async () => {
   await expectText(page, "#state", "Healthy");
   // The header may update before the first poll has finished.
   await page.locator("#facts").getByText("member, leader in term 1").waitFor();
+  await page.clock.install();
   await node.kill();
   await expectText(page, "#state", "Unreachable");
   const text = (await page.locator("#no-answer-text").textContent()) ?? "";
   assert.match(text, /^No response since \d\d:\d\d:\d\d \(.+\)\. Showing the last known data\.$/);
   await expectText(page, "#node-id", "node-1");
   assert.equal(await page.title(), "Unreachable: node-1");
+  // Otherwise the page may reconnect by itself and hide the button.
+  await page.clock.pauseAt(Date.now() + 60_000);
   await node.start();
-  await page.getByRole("button", { name: "Retry now" }).click();
+  await Promise.all([page.waitForResponse("**/api/v1/ready"), page.getByRole("button", { name: "Retry now" }).click()]);
+  await page.clock.resume();
   await expectText(page, "#state", "Healthy");
   assert.equal(await page.locator("#no-answer").isVisible(), false);
   await page.locator("#facts").getByText("member, leader in term 2").waitFor();
