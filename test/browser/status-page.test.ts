@@ -168,7 +168,7 @@ test("reports an unreachable node and recovers when it is back", async () => {
   assert.match(text, /^No response since \d\d:\d\d:\d\d \(.+\)\. Showing the last known data\.$/);
   await expectText(page, "#node-id", "node-1");
   assert.equal(await page.title(), "Unreachable: node-1");
-  // Otherwise the page may reconnect by itself and hide the button.
+  // Otherwise the page may reconnect automatically and hide the button.
   await page.clock.pauseAt(Date.now() + 60_000);
   await node.start();
   await Promise.all([page.waitForResponse("**/api/v1/ready"), page.getByRole("button", { name: "Retry now" }).click()]);
