@@ -13,7 +13,9 @@ mount -t overlay overlay -o "lowerdir=$root,upperdir=$work/upper,workdir=$work/w
 cd "$work/root"
 
 mount -t proc proc proc
-mount -t sysfs sysfs sys
+# The kernel is shared. With these writable, systemd would apply the guest's kernel settings to the outer host.
+mount --bind -o ro proc/sys proc/sys
+mount -t sysfs -o ro sysfs sys
 mount -t tmpfs -o mode=755 tmpfs dev
 for device in null zero full random urandom tty; do
   : > "dev/$device"
