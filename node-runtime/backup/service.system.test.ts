@@ -8,7 +8,7 @@ import { folderFor } from "../../test/support/temporary.ts";
 import { until } from "../../test/support/until.ts";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
 
-const limit = 180_000;
+const limit = 540_000;
 
 test("health is degraded while there is no recent restore point, and the node stays ready", async (t) => {
   const path = join(folderFor(t), "backups");

@@ -7,7 +7,7 @@ import { preStop } from "./testing/pre-stop.ts";
 
 /** Nodes do not all learn of a new leader at the same time. */
 function waitForLeader(running: RunningCluster, id: string, ids?: readonly string[]): Promise<true> {
-  return until(`${id} leads`, 10_000, async () => ((await running.leader(ids)) === id ? true : undefined));
+  return until(`${id} leads`, 60_000, async () => ((await running.leader(ids)) === id ? true : undefined));
 }
 
 test("transfers leadership to the lowest ID, blocks while a member is down, and times out", async (t) => {

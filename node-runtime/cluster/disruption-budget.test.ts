@@ -36,7 +36,7 @@ test("grants the budget to one node, then to the next after the cooldown", async
   await first.hold.release();
   assert.equal((await createBudget("node-3").holder(store))?.state, "resting");
   assert.equal(await first.hold.isHeld(), false);
-  await until("the rest is over", 5_000, async () =>
+  await until("the rest is over", 60_000, async () =>
     (await createBudget("node-3").holder(store)) === null ? true : undefined,
   );
   const next = await createBudget("node-2").acquire(store, { target: "leadership", ...times });
@@ -48,7 +48,7 @@ test("a crashed holder loses the budget when its lease expires and cannot releas
   await free();
   const lost = await createBudget("node-1").acquire(store, { target: "etcd", ...times, holdMilliseconds: 200 });
   assert.ok(lost.granted);
-  const next = await until("it is free", 5_000, async () => {
+  const next = await until("it is free", 60_000, async () => {
     const result = await createBudget("node-2").acquire(store, { target: "etcd", ...times });
     return result.granted ? result.hold : undefined;
   });

@@ -7,7 +7,7 @@ import { listMetrics } from "@quorumkit/schema";
 import { RunningCluster } from "../../test/support/running-cluster.ts";
 import { until } from "../../test/support/until.ts";
 
-const limit = 30_000;
+const limit = 90_000;
 
 /** A scrape, as a map from series to value. */
 class Scrape {

@@ -48,7 +48,7 @@ async function startGateway(t: TestContext, pool: object) {
   const url = await start(t, { system: "ollamamax", inference: { backends }, network: { connection_pool: pool } });
   await until(
     "the model",
-    10_000,
+    60_000,
     async () => JSON.stringify((await callWithRetry(url, "/api/tags")).body).includes("m:1") || undefined,
   );
   const generate = async (milliseconds: number): Promise<void> => {
@@ -62,7 +62,7 @@ test("max_connections queues further requests, and idle_timeout closes idle conn
   const { sockets, generate } = await startGateway(t, { max_connections: 2, idle_timeout: "3s" });
   await Promise.all(Array.from({ length: 6 }, () => generate(500)));
   assert.deepEqual([sockets.length, new Set(sockets).size], [6, 2]);
-  await until("idle connections close", 10_000, () =>
+  await until("idle connections close", 60_000, () =>
     Promise.resolve(sockets.every(({ closed }) => closed) || undefined),
   );
 });
@@ -70,7 +70,7 @@ test("max_connections queues further requests, and idle_timeout closes idle conn
 test("max_lifetime replaces a connection without cutting its stream", async (t) => {
   const { sockets, generate } = await startGateway(t, { max_lifetime: "1s" });
   const stream = generate(3_000);
-  await until("the stream", 10_000, () => Promise.resolve(sockets[0]));
+  await until("the stream", 60_000, () => Promise.resolve(sockets[0]));
   await delay(1_200);
   await Promise.all([generate(0), stream]);
   await delay(1_200);

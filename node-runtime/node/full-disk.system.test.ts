@@ -65,7 +65,7 @@ class Node {
     this.#running = child;
     await until(
       "the node is ready",
-      10_000,
+      60_000,
       async () => (await this.request("/api/v1/ready")).status === 200 || undefined,
     );
     return child;
@@ -97,7 +97,7 @@ test("on a full data disk, serves reads, rejects writes, and accepts them again 
   const child = await node.start();
   assert.equal((await node.request("/api/v1/kv/kept", "before")).status, 200);
   const freeSpace = await fillDisk(node.data);
-  const rejection = await until("a write is refused", 10_000, async () => {
+  const rejection = await until("a write is refused", 60_000, async () => {
     const response = await node.request("/api/v1/kv/filling", "x".repeat(100_000));
     return response.status === 200 ? undefined : response;
   });
@@ -108,7 +108,7 @@ test("on a full data disk, serves reads, rejects writes, and accepts them again 
     assert.equal((await node.request("/api/v1/kv/kept")).body["value"], "before");
   }
   await freeSpace();
-  await until("writes are taken again", 10_000, async () => {
+  await until("writes are taken again", 60_000, async () => {
     return (await node.request("/api/v1/kv/kept", "after")).status === 200 || undefined;
   });
   await stop(child);

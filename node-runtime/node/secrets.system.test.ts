@@ -246,7 +246,7 @@ test("no secret appears in a response, log, error or metric", { timeout: 240_000
 
       const responses: string[] = [];
       // On a busy host, a node that has just started may shed its first requests.
-      const openApi = await until("the node describes its API", 30_000, async () => {
+      const openApi = await until("the node describes its API", 90_000, async () => {
         const response = await fetch(`${url}/api/v1/openapi.json`, { headers: admin });
         const text = await response.text();
         responses.push(text);

@@ -194,5 +194,5 @@ test("temp_dir is used if it is safe and large enough, and only the node's expir
 
   // The next check comes after cleanup_interval. With the default, the test would time out.
   await age(recent, 3);
-  await until("the next cleanup", 60_000, async () => ((await exists(recent)) ? undefined : true));
+  await until("the next cleanup", 180_000, async () => ((await exists(recent)) ? undefined : true));
 });

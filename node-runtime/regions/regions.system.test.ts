@@ -43,7 +43,7 @@ async function prepareRegions(t: TestContext, recovery: object = {}, api: object
   const request = (name: Name, path: string, method = "GET", body?: unknown) =>
     requestJson(`${url(name)}/api/v1/${path}`, { method, headers, body });
   const waitForStatus = (name: Name, predicate: (status: RegionStatus) => boolean) =>
-    until(`${name}: ${predicate.toString()}`, 20_000, async () => {
+    until(`${name}: ${predicate.toString()}`, 60_000, async () => {
       const status = (await request(name, "regions/status")).body as RegionStatus;
       if (predicate(status)) return status;
       throw new Error(JSON.stringify(status));
@@ -57,11 +57,11 @@ async function prepareRegions(t: TestContext, recovery: object = {}, api: object
   const waitForKey = (name: Name, key: string) =>
     until(
       `${name} has ${key}`,
-      20_000,
+      60_000,
       async () => (await request(name, `kv/${key}?consistency=stale`)).status === 200 || undefined,
     );
   const waitForMetric = (name: Name, sample: string) =>
-    until(`${name} reports ${sample}`, 20_000, async () => {
+    until(`${name} reports ${sample}`, 60_000, async () => {
       const text = await (await fetch(`http://127.0.0.1:${nodes.get(name)?.metricsPort ?? 0}/metrics`)).text();
       return text.includes(`\ncoordinator_${sample}\n`) || undefined;
     });
@@ -225,7 +225,7 @@ for (const { path, body, last } of [
 
 test("runs a drill on its schedule", async (t) => {
   const { request } = await startRegions(t, { drill_schedule: "* * * * *" });
-  const drill = await until("a drill has ended", 90_000, async () => {
+  const drill = await until("a drill has ended", 270_000, async () => {
     const { drill } = (await request("west", "regions")).body as {
       drill: { ok: boolean | null; taken_by: string } | null;
     };

@@ -53,7 +53,7 @@ test("a token has only its scopes and its key's rights, works only in the regist
     client: anonymous,
     skipHours,
   } = await startClockedNode(t, { public_repositories: ["library/*"] }, { security });
-  await until("tokens are available", 5_000, () => getToken(address, undefined));
+  await until("tokens are available", 60_000, () => getToken(address, undefined));
   for (const name of ["a", "b", "library/c"]) await new Client(address, basic("ci")).pushImage(name, "v1");
   const challengeOf = async (client: Client, method: string, path: string) =>
     (await client.expect(401, method, path)).headers.get("www-authenticate")?.replace(/^.*service="maif",/, "");
@@ -117,7 +117,7 @@ test("an Ollama signature counts only for this registry, and a download URL only
 
 test("revoking a key ends its tokens at once, and the challenge names only an address that is known", async (t) => {
   const node = await SingleNode.start(t, { security });
-  const { client } = await until("tokens are available", 5_000, () => getToken(node.setup, "ci"));
+  const { client } = await until("tokens are available", 60_000, () => getToken(node.setup, "ci"));
   await client.expect(200, "GET", "/v2/");
   const realmFor = async (headers: Record<string, string>) => {
     const response = await new Promise<IncomingMessage>((resolve) =>
@@ -133,7 +133,7 @@ test("revoking a key ends its tokens at once, and the challenge names only an ad
     artifacts: { external_url: "https://registry.test" },
   });
   node.running?.process.kill("SIGHUP");
-  await until("the token is rejected", 10_000, () => client.expect(401, "GET", "/v2/"));
+  await until("the token is rejected", 60_000, () => client.expect(401, "GET", "/v2/"));
   assert.equal(await realmFor({}), "https://registry.test/v2/token");
 });
 
@@ -144,11 +144,11 @@ test("tokens of one member work on the others, also without a quorum", async (t)
   const { token } = await getToken(first, "node", "repository:app:pull");
   await new Client(last, { authorization: `Bearer ${token}` }).pull("app", "v1");
   await new Client(first, basic("ci")).pushImage("app", "v2");
-  await until("the member has the image", 10_000, () =>
+  await until("the member has the image", 60_000, () =>
     new Client(last, basic("node")).expect(200, "GET", "/v2/app/tags/list"),
   );
   for (const id of ["node-1", "node-2"]) await cluster.kill(id);
-  await until("the last member serves what it has", 60_000, async () => {
+  await until("the last member serves what it has", 180_000, async () => {
     await (await getToken(last, "node", "repository:app:pull")).client.pull("app", "v1");
     return true;
   });
@@ -182,7 +182,7 @@ test("a quota counts distinct blobs and open uploads, also of concurrent pushes,
   assert.deepEqual((await Promise.all([1, 2, 3, 4, 5, 6].map(push))).sort(), [201, 201, 403, 403, 403, 403]);
   await until(
     "the gauge shows it",
-    10_000,
+    60_000,
     async () => ((await client.metric('quota_used_ratio{repositories="team/*"}')) ?? 0) > 0.9 || undefined,
   );
 

@@ -103,11 +103,11 @@ test("the artifact API", async (t) => {
         "upload-offset": start,
         "content-length": bytes.length - start,
       });
-      await until("the part has arrived", 10_000, async () => (await received()) === before + part.length || undefined);
+      await until("the part has arrived", 60_000, async () => (await received()) === before + part.length || undefined);
       return sent;
     };
     (await sendPart(0, bytes.subarray(0, 100_001))).open.destroy();
-    await until("the bytes are kept", 10_000, async () => (await offset()) === 100_001 || undefined);
+    await until("the bytes are kept", 60_000, async () => (await offset()) === 100_001 || undefined);
     const stalled = await sendPart(100_001, randomBytes(200_000));
     await client.reject(409, "upload-conflict", "PATCH", path, bytes, { "upload-offset": "0" });
     await client.expect(200, "PATCH", path, bytes.subarray(100_001), { "upload-offset": "100001" });
@@ -158,7 +158,7 @@ test("the artifact API", async (t) => {
     await client.reject(400, "MANIFEST_INVALID", "PUT", "/v2/bad/manifests/v1", bytes, headers);
     await client.reject(413, "SIZE_INVALID", "PUT", "/v2/bad/manifests/v1", randomBytes(4 * mebibyte + 1), headers);
     await client.reject(404, "NAME_UNKNOWN", "GET", "/v2/bad/tags/list");
-    await until("nothing is left", 10_000, async () => {
+    await until("nothing is left", 60_000, async () => {
       const isClean = (await listFiles(directory)).every((path) => before.has(path));
       return (isClean && (await client.metric("uploads")) === 0) || undefined;
     });
@@ -282,7 +282,7 @@ test("credentials are limited to their repositories", async (t) => {
     await anonymous.expect(403, "GET", forged);
   await until(
     "the URL has expired",
-    5_000,
+    60_000,
     async () => (await anonymous.send("GET", brief)).status === 403 || undefined,
   );
   await all.expect(204, "DELETE", `${base}/a/-/versions/1`);

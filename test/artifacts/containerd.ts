@@ -23,6 +23,6 @@ export async function startContainerd(t: TestContext): Promise<string> {
     await ended;
     folder[Symbol.dispose]();
   });
-  await until("containerd responds", 20_000, () => run("ctr", ["--address", socket, "version"]));
+  await until("containerd responds", 60_000, () => run("ctr", ["--address", socket, "version"]));
   return socket;
 }

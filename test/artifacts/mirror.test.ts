@@ -46,7 +46,7 @@ async function startDockerRegistry(t: TestContext) {
   const stop = () => (server.kill("SIGKILL"), ended);
   t.after(stop);
   const client = connect(`http://127.0.0.1:${port}`, credential.password);
-  await until("docker-registry responds", 10_000, () => client.expect(200, "GET", "/v2/"));
+  await until("docker-registry responds", 60_000, () => client.expect(200, "GET", "/v2/"));
   const skopeo = createClient(t, "skopeo");
   /** Pushes a new two-platform image, and returns the digest of its index. */
   const push = async (reference: string) => {

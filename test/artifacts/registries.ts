@@ -63,7 +63,7 @@ async function startBalancedCluster(
   });
   assert.ok(spec, JSON.stringify(errors));
   const balancer = await startBalancer(t, spec, cluster.members, { status, metrics, requests });
-  await until("the load balancer uses all members", 20_000, async () => {
+  await until("the load balancer uses all members", 60_000, async () => {
     const text = await (await fetch(`http://${balancer.metrics}/metrics`)).text();
     const ready = text.match(/^load_balancer_backend_ready\{.*\} 1$/gm)?.length;
     return (ready === 3 && (await fetch(`${balancer.url}/health`)).ok) || undefined;

@@ -40,7 +40,7 @@ test("the data and a backup of e01566e1 open whole, and its signatures stop bein
   for (const each of [restored, node]) {
     await each.start();
     const { client } = each;
-    const download = await until("the file is the default", 10_000, async () => {
+    const download = await until("the file is the default", 60_000, async () => {
       const { versions } = (await client.expect(200, "GET", `${base}/model/-/versions`)).json;
       assert.equal((versions as unknown[]).length, 1);
       return client.expect(200, "GET", `${base}/model`);

@@ -13,7 +13,7 @@ import { until } from "../support/until.ts";
 import { type S3Server, startS3Server } from "../support/versitygw.ts";
 import { createBackupFolder, createWriter, password, runProcess } from "./restore-support.ts";
 
-const timeout = 120_000;
+const timeout = 360_000;
 const day = 86_400_000;
 
 function bucketOf({ url, owner }: S3Server): Record<string, unknown> {

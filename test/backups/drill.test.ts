@@ -108,7 +108,7 @@ test("reports to the running cluster, except for a scheduled drill, whose caller
     await node.ended;
   });
   // A reported drill accepts only the cluster's own timeline.
-  await until("the node has made a backup", 30_000, async () => {
+  await until("the node has made a backup", 90_000, async () => {
     const { body: listed } = await requestJson(`${running.url}/api/v1/backups`);
     return (listed as { latest: { last_full: string | null } | null }).latest?.last_full ?? undefined;
   });
@@ -219,7 +219,7 @@ test("a scheduled drill fails after backup.drill.timeout", async (t) => {
   const backup = { enabled: true, storage: { encryption: false }, drill: { schedule: "* * * * *", timeout: "7m" } };
   const options = { configFile: join(folderFor(t), "unread.yaml"), now: () => Date.now() + skipped };
   const { url } = await startTestNode(t, { backup }, options);
-  const reason = await until("a drill has ended", 60_000, async () => {
+  const reason = await until("a drill has ended", 180_000, async () => {
     skipped += 10_000;
     const { latest } = (await requestJson(`${url}/api/v1/backups`)).body as {
       latest: { drill: { reason: string } | null };

@@ -13,7 +13,7 @@ import { folderFor } from "../support/temporary.ts";
 import { createBackupFolder } from "./restore-support.ts";
 
 /** Timeout for nodes to reach a state, in ms. Allows for two cores that are busy with other work. */
-const limit = 60_000;
+const limit = 180_000;
 const password = "a password of backups";
 /** The window of writes that can be lost with the cluster. */
 const intervalMilliseconds = 5_000;

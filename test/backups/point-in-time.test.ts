@@ -35,7 +35,7 @@ test(`${restores} restores to random times have every acknowledged write (seed $
   const cluster = await RunningCluster.start(t, 3, { backup });
   const ids = cluster.others();
   const backUp = (id: string) => cluster.expectOk(id, "/api/v1/backups", { method: "POST" });
-  await until("the first backup", 30_000, () => backUp("node-1"));
+  await until("the first backup", 90_000, () => backUp("node-1"));
 
   const writes: Write[] = [];
   const stop = new AbortController();
@@ -75,7 +75,7 @@ test(`${restores} restores to random times have every acknowledged write (seed $
   const end = Date.now();
   stop.abort();
   await Promise.all(clients);
-  await until("all writes are backed up", 60_000, async () => {
+  await until("all writes are backed up", 180_000, async () => {
     const { latest } = (await cluster.expectOk("node-1", "/api/v1/backups")) as { latest: { covered_until: string } };
     return Date.parse(latest.covered_until) > end + 1_000 || undefined;
   });

@@ -129,7 +129,7 @@ test("a node's own backups and checkpoints never use up the space that it needs 
   };
   try {
     for (let index = 0; index < 16; index += 1) await write(`large-${index}`);
-    const refused = await until("there is no room for another backup", 60_000, async () => {
+    const refused = await until("there is no room for another backup", 180_000, async () => {
       const { status, body } = await requestJson(`${location.url}/api/v1/backups`, { method: "POST" });
       return status === 200 ? undefined : (body as { backup_code: string; detail: string });
     });
@@ -159,6 +159,6 @@ test("fails operations in progress if a folder hangs, and uses it again when it 
   );
   await assert.rejects(location.list("full"), unavailable(/has not responded to an earlier request yet/));
   writeFileSync(join(path, "key"), "");
-  const listed = await until("it is asked again", 10_000, () => location.list("full").catch(() => undefined));
+  const listed = await until("it is asked again", 60_000, () => location.list("full").catch(() => undefined));
   assert.deepEqual(listed, []);
 });

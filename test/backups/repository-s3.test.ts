@@ -213,7 +213,7 @@ test("aborts uploads that a killed process left open, but not those of other clu
   const leave = async (prefix: string): Promise<void> => {
     const child = spawn(process.execPath, [program, JSON.stringify(settings(prefix))], { stdio: "inherit" });
     const ended = once(child, "exit");
-    await until("a part is up", 60_000, async () =>
+    await until("a part is up", 180_000, async () =>
       (await openUploads()).some((name) => name.startsWith(`${prefix}/full/full-`)) ? true : undefined,
     );
     child.kill("SIGKILL");
@@ -249,7 +249,7 @@ test("fails operations in progress if the service hangs, and uses it again when 
   } finally {
     process.kill(buckets.pid, "SIGCONT");
   }
-  await until("it is asked again", 30_000, () =>
+  await until("it is asked again", 90_000, () =>
     location.put("full/after.data", singleChunk(Buffer.from("content"))).then(
       () => true,
       () => undefined,

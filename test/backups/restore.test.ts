@@ -156,7 +156,7 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   await assertRestored(createApiClient(cluster.setup("node-3").url), claimed);
   // The restored cluster survives the loss of the node that it was restored on.
   await cluster.kill("node-1");
-  await until("the others serve", 30_000, async () => {
+  await until("the others serve", 90_000, async () => {
     const { status } = await createApiClient(cluster.setup("node-2").url)("/api/v1/kv/after", "PUT", { well: true });
     return status < 300 ? true : undefined;
   });

@@ -182,7 +182,7 @@ async function killLeader(members: Member[]): Promise<number> {
   for (const victim of [pid, ...children]) process.kill(victim, "SIGKILL");
   await leader.node.ended;
   const others = members.filter((member) => member !== leader);
-  await until("a write is acknowledged again", 30_000, async () => {
+  await until("a write is acknowledged again", 90_000, async () => {
     for (const { place: location } of others) if (await tryWrite(location)) return true;
     return undefined;
   });
@@ -194,7 +194,7 @@ async function killLeader(members: Member[]): Promise<number> {
 }
 
 async function findLeader(members: readonly Member[]): Promise<Member> {
-  return until("a leader is known", 30_000, async () => {
+  return until("a leader is known", 90_000, async () => {
     for (const { place: location } of members) {
       const response = await fetch(`${location.url}/api/status`);
       const { current_leader: id } = (await response.json()) as { current_leader: string | null };

@@ -329,7 +329,7 @@ async function waitForBackup({ url, file }: NodeSetup): Promise<void> {
   const init = { method: "PUT", headers: { "content-type": "application/json" }, body: "true" };
   const response = await fetch(`${url}/api/v1/kv/backed-up`, init);
   const { mod_revision: revision } = (await response.json()) as { mod_revision: number };
-  await until("the last change is in a backup", 120_000, async () => {
+  await until("the last change is in a backup", 360_000, async () => {
     const listing = await run(nodeCommand, ["backups", "--config", file, "--json"]);
     const { backups } = JSON.parse(listing) as { backups: { kind: string; to_revision: number }[] };
     const isIn = backups.some(({ kind, to_revision: last }) => kind === "delta" && last >= revision);

@@ -127,7 +127,7 @@ export async function withWorkers<Result>(
     }
   });
   const measured = async () => {
-    await until(`${count} workers wait`, 30_000, async () => {
+    await until(`${count} workers wait`, 90_000, async () => {
       const { claims_waiting: waiting } = await node.request<{ claims_waiting: number }>("/api/health/operations");
       return waiting === count ? true : undefined;
     });

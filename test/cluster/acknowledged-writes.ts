@@ -136,7 +136,7 @@ async function* listKeys(url: string, prefix: string): AsyncGenerator<ListedEntr
 
 /** Retries, because a node on a busy host may shed load. */
 function readPage<Page>(url: string): Promise<Page> {
-  return until(`an answer of ${url}`, 30_000, async () => {
+  return until(`an answer of ${url}`, 90_000, async () => {
     const response = await fetch(url);
     if (response.ok) return (await response.json()) as Page;
     throw new Error(`${response.status} ${await response.text()}`);

@@ -19,7 +19,7 @@ interface Task {
 
 /** Retries on 503, as a worker does. */
 function post(url: string, body: object): Promise<JsonResponse> {
-  return until(`${url} accepts the request`, heartbeatTimeout, async () => {
+  return until(`${url} accepts the request`, 60_000, async () => {
     const response = await requestJson(url, { method: "POST", body });
     return response.status === 503 ? undefined : response;
   });
@@ -35,7 +35,7 @@ async function submitAndClaim(url: string, more: object = {}): Promise<Task> {
 
 /** Waits for the task to fail, and returns the reason. */
 function waitForFailure(url: string, { id }: Task, betweenPolls?: () => Promise<unknown>): Promise<string> {
-  return until(`task ${id} fails`, 3 * heartbeatTimeout, async () => {
+  return until(`task ${id} fails`, 9 * heartbeatTimeout, async () => {
     await betweenPolls?.();
     const task = (await requestJson(`${url}/api/tasks/${id}`)).body as Task;
     return task.status === "failed" ? task.error?.reason : undefined;

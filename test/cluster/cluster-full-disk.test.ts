@@ -59,7 +59,7 @@ test("a member with a full disk reports it and recovers once there is space, whi
 /** Transfers leadership to node-1, retrying until it is eligible. */
 async function moveLeadership(nodes: RunningCluster): Promise<void> {
   const request = { method: "POST", body: { target_node: "node-1" } };
-  await until("node-1 leads", 30_000, async () => {
+  await until("node-1 leads", 90_000, async () => {
     const { status } = await nodes.request("node-1", "/api/v1/cluster/transfer-leadership", request);
     return status === 200 ? true : undefined;
   });

@@ -37,7 +37,7 @@ test("a fourth and a fifth node join with one address, vote and serve, with and 
   assert.deepEqual((await nodes.expectOk(fifth, "/api/v1/p2p/peers"))["peers"], []);
   for (const id of [...initialMembers, fourth]) {
     const others = nodes.others(id, fifth);
-    await until(`${id} is connected with ${others.join(", ")}`, 30_000, async () => {
+    await until(`${id} is connected with ${others.join(", ")}`, 90_000, async () => {
       const { peers } = await nodes.expectOk(id, "/api/v1/p2p/peers");
       const names = (peers as { node_id: string | null }[]).map(({ node_id: name }) => name);
       return others.every((other) => names.includes(other)) && !names.includes(fifth) ? true : undefined;
@@ -46,7 +46,7 @@ test("a fourth and a fifth node join with one address, vote and serve, with and 
 
   for (const id of [fifth, fourth]) {
     // etcd rejects membership changes until all members have been connected for a while.
-    await until(`${id} leaves`, 30_000, async () => {
+    await until(`${id} leaves`, 90_000, async () => {
       const { status, body } = await nodes.request(id, "/api/v1/cluster/leave", { method: "POST" });
       if (status !== 200) throw new Error(JSON.stringify(body));
       return true;

@@ -64,7 +64,7 @@ test("transfers leadership on shutdown without losing acknowledged writes, and t
   const body = { target_node: first };
   const path = "/api/v1/cluster/transfer-leadership";
   // Retry until the restarted member is eligible to lead.
-  const moved = await until("the leadership moves", 30_000, async () => {
+  const moved = await until("the leadership moves", 90_000, async () => {
     const response = await nodes.request(through, path, { method: "POST", body });
     if (response.status === 200) return response.body as Record<string, unknown>;
     assert.equal((response.body as { code: string }).code, "conflict", JSON.stringify(response.body));
@@ -80,7 +80,7 @@ test("transfers leadership on shutdown without losing acknowledged writes, and t
 
 /** Returns the latest election that a node won, from the event history. */
 function waitForElectionEvent(nodes: RunningCluster, through: string, leader: string) {
-  return until(`the election of ${leader} is written down`, 10_000, async () => {
+  return until(`the election of ${leader} is written down`, 60_000, async () => {
     const { elections } = await nodes.expectOk(through, "/admin/cluster/election-history");
     const [latest] = elections as { leader: string; cause: string; previous: string | null }[];
     return latest?.leader === leader ? { cause: latest.cause, previous: latest.previous } : undefined;

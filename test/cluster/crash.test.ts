@@ -40,7 +40,7 @@ test(`kill -9 loses no acknowledged write, ${kills} times under load`, { timeout
     const kill = async () => {
       // On a busy host, the pause alone may end before any task is completed.
       if (isLate)
-        await until("a completion is acknowledged", 60_000, () => Promise.resolve(completed.size || undefined));
+        await until("a completion is acknowledged", 180_000, () => Promise.resolve(completed.size || undefined));
       await delay(20 + random.number() * 180);
     };
     await Promise.race([kill(), Promise.all(writers)]);

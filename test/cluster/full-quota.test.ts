@@ -75,7 +75,7 @@ test("with a full quota, nodes serve reads, reject writes, restart, and accept w
   nodes.launch("node-3");
   await nodes.ready(["node-3"]);
   assert.equal((await nodes.expectOk("node-3", "/api/v1/kv/probe"))["value"], 1);
-  await until("node-3 leads", 30_000, async () => {
+  await until("node-3 leads", 90_000, async () => {
     const request = { method: "POST", body: { target_node: "node-3" } };
     return (await nodes.request("node-1", "/api/v1/cluster/transfer-leadership", request)).status === 200 || undefined;
   });

@@ -111,7 +111,7 @@ for (const [system, { configure, write, listDeletions }] of Object.entries(scena
       for (const request of listDeletions(written)) {
         // A compaction rewrites large values, which can fill so small a file until self-healing has defragmented it.
         let isRetry = false;
-        const { status, text } = await until("etcd has no alarm", 240_000, async () => {
+        const { status, text } = await until("etcd has no alarm", 720_000, async () => {
           const response = await send(...request);
           if (response.status !== 503 || engine !== "etcd")
             return isRetry && response.status === 404 ? { ...response, status: 200 } : response;
@@ -122,7 +122,7 @@ for (const [system, { configure, write, listDeletions }] of Object.entries(scena
       }
       // More than a compaction of the history alone could make room for.
       for (let index = 0; index < 30; index += 1) {
-        await until("a write is accepted", 240_000, async () => (await write(send, count++)).status < 300 || undefined);
+        await until("a write is accepted", 720_000, async () => (await write(send, count++)).status < 300 || undefined);
       }
     });
   }

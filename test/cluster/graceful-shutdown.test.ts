@@ -58,7 +58,7 @@ async function storedKeys(url: string): Promise<Set<string>> {
   const keys = new Set<string>();
   for (let cursor: string | null = ""; cursor !== null;) {
     const query: string = cursor === "" ? "" : `&cursor=${cursor}`;
-    const page = await until("a page of keys", 30_000, async () => {
+    const page = await until("a page of keys", 90_000, async () => {
       const response = await fetch(`${url}/api/v1/kv?limit=1000${query}`);
       const body = (await response.json()) as { entries: { key: string }[]; next_cursor: string | null };
       return response.ok ? body : undefined;

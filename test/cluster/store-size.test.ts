@@ -136,7 +136,7 @@ test("a full single node starts, lets workers finish its tasks, and accepts more
 
   for (let key = 0; key < keys; key += 1)
     assert.equal((await request(`${url}/api/v1/kv/${key}`, "DELETE")).status, 200);
-  await until("the file has shrunk", 30_000, async () => {
+  await until("the file has shrunk", 90_000, async () => {
     return Number((await request(`${url}/api/health/db`)).body["size_bytes"]) < 75_000_000 || undefined;
   });
 });

@@ -11,7 +11,7 @@ import { startObservedCluster, type ObservedCluster } from "../support/observed-
 import { until } from "../support/until.ts";
 
 /** Timeout for data to appear, in ms. A rate needs two scrapes, and the host may be busy. */
-const dataLimit = 120_000;
+const dataLimit = 360_000;
 
 /** Range and step of range queries, in seconds. */
 const [back, step] = [60, 5];

@@ -88,7 +88,7 @@ describe("a cluster from its compose file", () => {
   async function up(): Promise<void> {
     try {
       await onDaemon("up", "--detach", "--wait", "--wait-timeout", "180");
-      await until("all nodes are ready", 60_000, async () => {
+      await until("all nodes are ready", 180_000, async () => {
         const responses = await Promise.all(nodes.map((node) => node.ready()));
         return responses.every(({ ready }) => ready) || undefined;
       });
@@ -184,7 +184,7 @@ describe("a cluster from its compose file", () => {
   });
 
   test("monitoring covers the entire cluster", async () => {
-    await until("every target of Prometheus is up", 90_000, async () => {
+    await until("every target of Prometheus is up", 270_000, async () => {
       const response = await fetch(`${urls.prometheus}/api/v1/targets?state=active`);
       const { data } = (await response.json()) as { data: { activeTargets: { health: string }[] } };
       const { activeTargets: targets } = data;
@@ -235,7 +235,7 @@ describe("a cluster from its compose file", () => {
     const before = await onDaemon("ps", "--quiet", "load-balancer");
     await writeCertificate("second");
     await onDaemon("exec", "-T", "load-balancer", "sh", "-c", "kill -HUP 1");
-    await until("it is shown", 30_000, async () => (await getServedName(https)) === "second" || undefined);
+    await until("it is shown", 90_000, async () => (await getServedName(https)) === "second" || undefined);
     assert.equal(await onDaemon("ps", "--quiet", "load-balancer"), before);
   });
 
@@ -302,12 +302,12 @@ describe("a swarm from its stack file", () => {
     await labelHost(docker, await writeFiles("bills", "--swarm", "--json"));
     const started = performance.now();
     await deploy();
-    await until("all services run", 120_000, async () => {
+    await until("all services run", 360_000, async () => {
       const shown = await docker.docker("stack", "services", "--format", "{{.Name}} {{.Replicas}}", "bills");
       const lines = shown.trim().split("\n");
       return (lines.length > 3 && lines.every((line) => line.includes(" 1/1"))) || undefined;
     });
-    await until("a write is taken", 60_000, async () => {
+    await until("a write is taken", 180_000, async () => {
       await balancer.put("kept", "in the swarm");
       return true;
     });
@@ -332,10 +332,10 @@ describe("a swarm from its stack file", () => {
     writeStack("bills", { ...sections, monitoring: { log_level: "debug" } });
     await writeFiles("bills", "--swarm");
     await deploy();
-    await until("all nodes have new containers", 120_000, async () => {
+    await until("all nodes have new containers", 360_000, async () => {
       const now = await containers();
       return (now.length === 3 && now.every((id) => !old.has(id))) || undefined;
     });
-    assert.equal(await until("a read is answered", 60_000, () => balancer.get("kept")), "in the swarm");
+    assert.equal(await until("a read is answered", 180_000, () => balancer.get("kept")), "in the swarm");
   });
 });

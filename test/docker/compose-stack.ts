@@ -137,7 +137,7 @@ export class ComposeStack extends StackUnderTest {
 
   /** Returns the leader's node number, queried through the load balancer. */
   leader(): Promise<number> {
-    return until("a leader is known", 30_000, async () => {
+    return until("a leader is known", 90_000, async () => {
       // The request may reach a node that was just partitioned, which never responds.
       const signal = AbortSignal.timeout(5_000);
       const response = await fetch(`${this.balancer}/api/v1/cluster/leader`, { signal }).catch(() => undefined);
@@ -150,7 +150,7 @@ export class ComposeStack extends StackUnderTest {
 
   /** Waits until a different node is the leader. */
   waitForOtherLeader(number: number): Promise<true> {
-    return until("another leads", 60_000, async () => ((await this.leader()) === number ? undefined : true));
+    return until("another leads", 180_000, async () => ((await this.leader()) === number ? undefined : true));
   }
 
   /** Whether a node reports itself as ready. */

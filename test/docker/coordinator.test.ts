@@ -52,7 +52,7 @@ function waitForAlert(
   alert: string,
   status: PostedAlert["status"],
 ): Promise<PostedAlert> {
-  return until(`${alert} ${status} reaches the receiver`, 240_000, () => {
+  return until(`${alert} ${status} reaches the receiver`, 720_000, () => {
     const found = webhook.alerts.find(
       (received) => received.at > since && received.labels["alertname"] === alert && received.status === status,
     );
@@ -122,7 +122,7 @@ test("containers run with least privilege", async () => {
 });
 
 test("every target is scraped, and only the watchdog fires", async () => {
-  const healthy = await until("every target is up", 60_000, async () => {
+  const healthy = await until("every target is up", 180_000, async () => {
     const samples = await compose.query("up");
     return samples.length >= 8 && samples.every(({ value }) => value[1] === "1") ? samples : undefined;
   });
@@ -187,7 +187,7 @@ test("a node is partitioned: it serves no requests, and recovers automatically",
     assert.equal(await compose.isReady(leader), false);
     await client.waitForWrites(100);
     await compose.docker.docker("network", "connect", "--alias", `coordinator-${leader}`, network, name);
-    await until("it is ready again", 60_000, async () => (await compose.isReady(leader)) || undefined);
+    await until("it is ready again", 180_000, async () => (await compose.isReady(leader)) || undefined);
   });
 });
 

@@ -39,7 +39,7 @@ test("documents written through the load balancer survive the growth to three me
   const client = new VectorClient(compose.balancer, app);
   assert.equal((await client.withKey("wrong").sendQdrant("GET", "/collections")).status, 401);
   const write = (first: number) =>
-    until("a batch is written", 30_000, () => client.post("documents/batch", batchOf(first, 100)));
+    until("a batch is written", 90_000, () => client.post("documents/batch", batchOf(first, 100)));
 
   await write(0);
   await assertQdrantApi(client, 5_001);

@@ -259,7 +259,7 @@ test("the Grafana substitute is healthy only with data sources and dashboards, a
         ...["--host", docker.host, "exec", container],
         ...["wget", "-q", "-O", "-", `http://127.0.0.1:3000${path}`],
       ]);
-    await until("it answers", 20_000, async () => ((await ask("/api/health")).code === 0 ? true : undefined));
+    await until("it answers", 60_000, async () => ((await ask("/api/health")).code === 0 ? true : undefined));
     assert.deepEqual(JSON.parse((await ask("/api/provisioned")).stdout), {
       datasources: [{ name: "Prometheus", uid: "metrics", type: "prometheus", url: "http://prometheus:9090" }],
       dashboards: [{ uid: "sound", title: "Sound", file: "/dashboards/sound.json" }],

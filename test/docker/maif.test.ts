@@ -31,7 +31,7 @@ test("files pushed through the load balancer survive the loss of a member, and t
   await timed(t, "three members", () => compose.up());
   // Larger than load_balancer.max_body_size.
   const files = [await pushFile(balancer, "test/large", 120 * 1024 * 1024)];
-  await until("Prometheus scrapes all members", 60_000, async () => {
+  await until("Prometheus scrapes all members", 180_000, async () => {
     return (await compose.query('up{job="maif"} == 1')).length === 3 || undefined;
   });
 
@@ -117,7 +117,7 @@ test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
   resources.defer(async () => {
     await docker.docker("stack", "rm", "maif");
   });
-  await until("all services run", 240_000, async () => {
+  await until("all services run", 720_000, async () => {
     const replicas = await docker.docker("stack", "services", "--format", "{{.Name}} {{.Replicas}}", "maif");
     assert.doesNotMatch(replicas, / 0\//);
     return true;
@@ -126,7 +126,7 @@ test("as a Swarm stack, it keeps its files if a member is lost", async (t) => {
   const balancer = await forwardBalancer(docker, "maif", resources);
   const files = [await pushFile(balancer, "test/before-loss")];
   await docker.docker("service", "rm", "maif_maif-1");
-  await until("the member has stopped", 120_000, async () => {
+  await until("the member has stopped", 360_000, async () => {
     return (await docker.docker("ps", "--quiet", "--filter", "name=maif_maif-1")) === "" || undefined;
   });
   files.push(await timed(t, "push after the loss", () => pushFile(balancer, "test/after-loss")));

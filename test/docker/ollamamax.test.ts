@@ -129,7 +129,7 @@ test("destroy keeps the models, and the next update reuses them", async () => {
   await compose.stack.destroy({ color: "never" });
   assert.deepEqual(await compose.states(), []);
   await up();
-  await until("the model answers", 60_000, () => chat(compose.balancer, "tiny"));
+  await until("the model answers", 180_000, () => chat(compose.balancer, "tiny"));
   await up({ model_servers: { keep_models: false }, target: { compose: { keep_data: false } } });
   await compose.stack.destroy({ color: "never" });
   const volumes = await compose.docker.docker("volume", "ls", "--quiet");

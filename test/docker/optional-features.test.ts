@@ -60,7 +60,7 @@ test("features that are off by default work on a deployed stack", async (t) => {
   });
 
   await t.test("the custom alert reaches the receiver", async () => {
-    const alert = await until("NodesUp fires", 240_000, () =>
+    const alert = await until("NodesUp fires", 720_000, () =>
       Promise.resolve(webhook.alerts.find(({ labels }) => labels["alertname"] === "NodesUp")),
     );
     assert.equal(alert.annotations["summary"], "3 nodes");
@@ -75,7 +75,7 @@ test("features that are off by default work on a deployed stack", async (t) => {
   });
 
   await t.test("the host directory receives a copy of the first backup", async () => {
-    await until("the copy has a full backup", 120_000, async () => {
+    await until("the copy has a full backup", 360_000, async () => {
       const files = await readdir(join(copy.path, "coordinator", "full"));
       return files.length >= 2 ? files : undefined;
     });

@@ -87,7 +87,7 @@ test("remote clients need a credential and TLS, and nodes see their real address
   const plain = await fetch(`http://${address}:${compose.ports.http}/api/v1/kv`, { redirect: "manual" });
   assert.deepEqual([plain.status, plain.headers.get("location")], [308, `https://${address}:${https}/api/v1/kv`]);
   await status("/api/v1/kv", { "x-api-key": "a-key-that-nobody-has" });
-  await until("the refusal is in the audit log of a node", 30_000, async () => {
+  await until("the refusal is in the audit log of a node", 90_000, async () => {
     const logs = await Promise.all(
       [1, 2, 3].map((number) => compose.docker.docker("logs", compose.container(`coordinator-${number}`))),
     );

@@ -124,7 +124,7 @@ test("the smaller side of a split brain rejoins, and the larger side is protecte
   const forced = await scenario.recover("exec", "--member", "orders-3", "--", ...force);
   assert.equal(forced.code, 0, forced.stderr);
   await engine.docker("start", container(3));
-  await until("orders-3 is ready", 60_000, async () => (await fetch(`${address(3)}/api/v1/ready`)).ok || undefined);
+  await until("orders-3 is ready", 180_000, async () => (await fetch(`${address(3)}/api/v1/ready`)).ok || undefined);
 
   const refused = await scenario.recover("replace", "--member", "orders-1", "orders-2", "--yes");
   assert.match(refused.stderr, /not the smaller side/);

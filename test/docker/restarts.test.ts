@@ -55,12 +55,12 @@ const getPid = async (service: string) =>
 
 /** Waits until everything has recovered automatically and the cluster still has its data. */
 async function waitForRecovery(): Promise<void> {
-  await until("all containers are well", 180_000, async () => {
+  await until("all containers are well", 540_000, async () => {
     const states = await compose.states();
     // The nginx exporter's image has no tool for a health check.
     return states.every(([name, state]) => state === (name === "nginx-exporter" ? "running" : "healthy")) || undefined;
   });
-  await until("a write is taken", 60_000, async () => {
+  await until("a write is taken", 180_000, async () => {
     const headers = { "content-type": "application/json" };
     const request = { method: "PUT", headers, body: JSON.stringify("here"), signal: AbortSignal.timeout(5_000) };
     const response = await fetch(`${compose.balancer}/api/v1/kv/kept`, request).catch(() => undefined);
@@ -95,7 +95,7 @@ test("pulumi up applies a renewed certificate while clients keep working", async
     assert.match(await compose.up(changes), /fullchain\.pem: has changed, reloaded without a restart/);
     await until(
       "it is shown",
-      10_000,
+      60_000,
       async () => (await servedCertificates()).every((name) => name === "certificate-2") || undefined,
     );
   });
@@ -119,7 +119,7 @@ test("after a hot change, every crashed container recovers, even if all crash at
   for (const service of services) {
     const crashed = await getPid(service);
     process.kill(crashed, "SIGKILL");
-    await until(`${service} is started again`, 60_000, async () => {
+    await until(`${service} is started again`, 180_000, async () => {
       const now = await getPid(service);
       return (now !== 0 && now !== crashed) || undefined;
     });

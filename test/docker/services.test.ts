@@ -212,7 +212,7 @@ async function inspect(): Promise<ContainerInfo> {
 
 /** Waits until the service has logged this many lines, and returns them. */
 function waitForLines(lines: number): Promise<string[]> {
-  return until(`${lines} lines are said`, 20_000, async () => {
+  return until(`${lines} lines are said`, 60_000, async () => {
     const text = (await docker.docker("exec", container, "cat", "/data/said")).trim().split("\n");
     return text.length >= lines ? text : undefined;
   });

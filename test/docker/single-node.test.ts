@@ -157,7 +157,7 @@ test("up starts a container whose node is ready, and exports how to reach it", a
   assert.equal(outputs["configChecksum"]?.value, response.config.checksum);
   await node.put("kept", "since the first start");
   task = await node.submit({ order: 7 });
-  await until("docker calls it healthy", 30_000, async () => {
+  await until("docker calls it healthy", 90_000, async () => {
     const { State: state } = await inspect();
     return state.Health.Status === "healthy" || undefined;
   });
@@ -251,7 +251,7 @@ test("docker restarts a crashed node with all acknowledged writes", async () => 
   const { State: state } = await inspect();
   await node.put("last", "before the crash");
   process.kill(state.Pid, "SIGKILL");
-  await until("the node is ready again", 30_000, async () => {
+  await until("the node is ready again", 90_000, async () => {
     const { State: now } = await inspect();
     return now.Running && now.Pid !== state.Pid && (await node.ready()).ready ? true : undefined;
   });

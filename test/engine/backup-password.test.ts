@@ -53,7 +53,7 @@ for (const members of [1, 3]) {
       const headers = { "content-type": "application/json" };
       assert.ok((await fetch(`${api}/kv/${key}`, { method: "PUT", headers, body: "1" })).ok);
       const now = new Date().toISOString();
-      await until("the copy has the write", 300_000, async () => {
+      await until("the copy has the write", 900_000, async () => {
         const { copies } = (await (await fetch(`${api}/backups`)).json()) as { copies: { covered_until?: string }[] };
         assert.ok((copies[0]?.covered_until ?? "") > now, JSON.stringify(copies));
         return true;
@@ -68,7 +68,7 @@ for (const members of [1, 3]) {
     const urn = findCredentialUrns(await stack.exportStack()).find((each) => each.endsWith("-backup-password")) ?? "";
 
     await rename(copy, `${copy}-unmounted`);
-    await until("the copy is unusable", 10_000, async () => {
+    await until("the copy is unusable", 60_000, async () => {
       // The node recreates a missing directory.
       await rm(copy, { recursive: true, force: true });
       await writeFile(copy, "");

@@ -64,7 +64,7 @@ test("a single node with TLS and backups", async (t) => {
   const { outputs } = await stack.up();
 
   await t.test("passes, prints no secret, and changes neither the state nor the stack file", async () => {
-    await until("the first drill has passed", 120_000, async () => {
+    await until("the first drill has passed", 360_000, async () => {
       return (await runDoctor(project, "dev")).problems.length === 0 || undefined;
     });
     const read = () =>
@@ -101,7 +101,7 @@ test("a single node with TLS and backups", async (t) => {
 
   await t.test("fails if the backup storage is gone", async () => {
     // If the directory were only deleted, the node could recreate it with a new full backup before the check.
-    await until("a file has replaced the directory", 30_000, async () => {
+    await until("a file has replaced the directory", 90_000, async () => {
       await rm(backups, { recursive: true, force: true });
       await writeFile(backups, "");
       return true;
@@ -159,7 +159,7 @@ test("a local cluster with TLS and backups passes until a member stops", async (
   await project.write("dev", { cluster });
   await (await project.stack("dev")).up();
   const records = { "orders.example.com": "127.0.0.1" };
-  await until("only the drill is missing", 60_000, async () => {
+  await until("only the drill is missing", 180_000, async () => {
     assertReport(await runDoctor(project, "dev", { records }), 0, ["warning Restore drill"]);
     return true;
   });

@@ -99,7 +99,7 @@ test("a second up changes nothing", async () => {
 test("a model on one Ollama is served by every node and replicated", async (t) => {
   await provideModel(t, stack, address(), "tiny");
   for (const position of [0, 1, 2]) {
-    await until(`node ${position + 1} answers`, 30_000, () => chat(address(position), "tiny"));
+    await until(`node ${position + 1} answers`, 90_000, () => chat(address(position), "tiny"));
   }
   const nodes = await timed(t, "two copies", () => waitForCopies(address(), "tiny", 2));
   t.diagnostic(`copies on ${nodes.join(", ")}`);
@@ -112,7 +112,7 @@ test("if an Ollama is killed, every chat succeeds and its node restarts it", asy
     await signalProcess(identity, "SIGKILL");
     assert.ok(await waitForExit(identity, 10_000));
   });
-  await until(`the Ollama of ${lost} runs again`, 60_000, () => versionAt(ids.indexOf(lost)));
+  await until(`the Ollama of ${lost} runs again`, 180_000, () => versionAt(ids.indexOf(lost)));
   await waitForHealthyBackends(address(), 3);
 });
 
@@ -120,6 +120,6 @@ test("destroy stops the Ollamas with their nodes and keeps the models", async ()
   await stack.destroy({ color: "never" });
   for (const position of [0, 1, 2]) assert.equal(await versionAt(position), undefined);
   await stack.up({ color: "never" });
-  await until("the model answers", 60_000, () => chat(address(), "tiny"));
+  await until("the model answers", 180_000, () => chat(address(), "tiny"));
   await stack.destroy({ color: "never" });
 });

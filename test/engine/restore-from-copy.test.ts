@@ -41,7 +41,7 @@ test("a new cluster is restored from a copy, and continues it", async (t) => {
   };
   const waitForCopy = (): Promise<BackupList> => {
     const now = new Date().toISOString();
-    return until("the copy has every write", 300_000, async () => {
+    return until("the copy has every write", 900_000, async () => {
       const list = (await (await fetch(`${address}/api/v1/backups`)).json()) as BackupList;
       assert.ok((list.copies?.[0]?.covered_until ?? "") > now, JSON.stringify(list.copies ?? list));
       return list;

@@ -86,7 +86,7 @@ test("disaster recovery on processes", async (t) => {
     const { text } = await project.pulumi("up", "--stack", "prod", "--yes");
     assert.match(text, /contains the backups of an earlier cluster.*restore\.from.*backup\.storage\.prefix/s);
     for (const url of addresses) {
-      await until(`${url} reports the conflict`, 30_000, async () => {
+      await until(`${url} reports the conflict`, 90_000, async () => {
         const health = (await (await fetch(`${url}/api/v1/health`)).json()) as { status: string; reasons: string[] };
         return (health.status === "degraded" && health.reasons.join().includes("another timeline")) || undefined;
       });

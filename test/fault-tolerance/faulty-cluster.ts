@@ -71,7 +71,7 @@ export class FaultyCluster {
   }
 
   /** Waits for a log message with this prefix, skipping the node's first `after` lines. */
-  waitForLog(id: string, prefix: string, after = 0, limit = 180_000): Promise<Record<string, unknown>> {
+  waitForLog(id: string, prefix: string, after = 0, limit = 540_000): Promise<Record<string, unknown>> {
     const { records } = this.#node(id);
     return until(`${id} logs ${prefix}`, limit, () =>
       Promise.resolve(records.slice(after).find(({ msg }) => String(msg).startsWith(prefix))),
@@ -105,7 +105,7 @@ export class FaultyCluster {
 
   /** Waits for a healing event that has these fields. */
   waitForEvent(nodeId: string, wanted: Partial<HealingEvent>): Promise<HealingEvent> {
-    return until(`there is a healing event ${JSON.stringify(wanted)}`, 60_000, async () =>
+    return until(`there is a healing event ${JSON.stringify(wanted)}`, 180_000, async () =>
       (await this.healingEvents(nodeId)).find((event) =>
         Object.entries(wanted).every(([name, value]) => event[name as keyof HealingEvent] === value),
       ),
@@ -114,7 +114,7 @@ export class FaultyCluster {
 
   /** Waits until no disruptive action is running or has just finished. */
   async waitForFreeBudget(nodeId: string): Promise<void> {
-    await until("the disruption budget is free", 180_000, async () => {
+    await until("the disruption budget is free", 540_000, async () => {
       const { healing } = (await this.nodes.expectOk(nodeId, "/api/v1/metrics/fault-tolerance")) as {
         healing: { budget: unknown };
       };

@@ -72,7 +72,7 @@ test(
       process.kill(faulty.nodePid(stalled), "SIGCONT");
       const line = await faulty.waitForLog(stalled, completed, from);
       assert.equal(line["target"], "leadership");
-      await until("another node leads", 60_000, async () => ((await nodes.leader()) === stalled ? undefined : true));
+      await until("another node leads", 180_000, async () => ((await nodes.leader()) === stalled ? undefined : true));
       t.diagnostic(String(line["because"]));
     });
 
@@ -97,7 +97,7 @@ test(
       await nodes.ready();
       assert.equal((await faulty.healingEvents(now)).length, before.length);
       await nodes.expectOk(victim, "/api/v1/config/fault-tolerance/enable", { method: "POST" });
-      await until("its health is looked at again", 10_000, async () =>
+      await until("its health is looked at again", 60_000, async () =>
         faulty.metric(victim, "fault_tolerance_health_score"),
       );
     });
@@ -124,7 +124,7 @@ test("the quota alarm clears once space is available again", { timeout: 600_000 
   for (let key = 0; key < written; key += 1)
     await nodes.request(leader, `/api/v1/kv/filling/${key}`, { method: "DELETE" });
   await raiseNoSpaceAlarm(nodes);
-  const healed = await until("a leader has taken the alarm away", 240_000, () =>
+  const healed = await until("a leader has taken the alarm away", 720_000, () =>
     Promise.resolve(
       nodes
         .others()

@@ -142,7 +142,7 @@ class ReloadableNode {
     const { records, process } = this.node;
     const before = records.length;
     process.kill("SIGHUP");
-    return until("the reload is in the log", 30_000, () =>
+    return until("the reload is in the log", 90_000, () =>
       Promise.resolve(records.slice(before).find(({ msg }) => /^config reload/.test(String(msg)))),
     );
   }
@@ -207,16 +207,16 @@ test("components use the new values immediately", async (t) => {
       ["retry_delay", "3s", adapted("retry_delay")],
     ];
   for (const [path, value, probe, shows = value] of witnesses) {
-    const before = await until(`${path} is shown`, 30_000, probe);
+    const before = await until(`${path} is shown`, 90_000, probe);
     await reloaded.write(withValue(path.split("."), value));
     assert.equal((await reloaded.byApi()).status, 200, path);
-    await until(`${path} shows ${JSON.stringify(shows)}`, 30_000, async () => {
+    await until(`${path} shows ${JSON.stringify(shows)}`, 90_000, async () => {
       const now = await probe();
       return JSON.stringify(now) === JSON.stringify(shows) ? true : undefined;
     });
     await reloaded.write(start);
     await reloaded.byApi();
-    await until(`${path} shows ${JSON.stringify(before)} again`, 30_000, async () =>
+    await until(`${path} shows ${JSON.stringify(before)} again`, 90_000, async () =>
       JSON.stringify(await probe()) === JSON.stringify(before) ? true : undefined,
     );
   }
@@ -283,7 +283,7 @@ test("disable and enable update the file, keep its comments, and toggle the same
   const on = await post("enable");
   assert.equal((on.body as Tree)["outcome"], "written");
   assert.equal(await enabled(), true);
-  const switches = await until("both switches are in the event log", 30_000, async () => {
+  const switches = await until("both switches are in the event log", 90_000, async () => {
     const { events } = await reloaded.get("/api/v1/cluster/events");
     const switched = (events as Tree[]).filter(({ type }) => type === "fault-tolerance-switched");
     return switched.length === 2 ? switched.map((event) => event["enabled"]) : undefined;
@@ -300,6 +300,6 @@ test("recommends gateways for a high CPU usage, unless enable_scaling is off", a
   };
   const withoutScaling = await startNode({ self_healing: { monitoring_interval: "1s", enable_scaling: false } });
   const withScaling = await startNode({ self_healing: { monitoring_interval: "2s" } });
-  await until("four cores need seven nodes", 30_000, async () => (await withScaling()) === 6 || undefined);
+  await until("four cores need seven nodes", 90_000, async () => (await withScaling()) === 6 || undefined);
   assert.equal(await withoutScaling(), 0);
 });

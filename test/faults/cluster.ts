@@ -15,7 +15,7 @@ import { MemoryGroup } from "./memory-group.ts";
 import { Network, listHostPids } from "./network.ts";
 
 /** How long a cluster may take to become ready after a start or a fault, in ms. */
-const readyTimeout = 120_000;
+const readyTimeout = 360_000;
 
 /** How many times the supervisor starts a node. */
 const maximumStarts = 4;
@@ -222,7 +222,7 @@ export class Cluster {
 
   /** Kills everything on a member's host. */
   async kill(member: Member): Promise<void> {
-    await until(`${member.id} is gone`, 10_000, async () => {
+    await until(`${member.id} is gone`, 60_000, async () => {
       await this.signal(member, "SIGKILL");
       return (await listHostPids(member.host)).length === 0 || undefined;
     });

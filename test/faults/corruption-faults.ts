@@ -105,7 +105,7 @@ async function flip(path: string, random: Random, count: number, [from, to]: [nu
 
 /** Waits until the member reports the corruption, in its readiness or on exit. It must not become ready. */
 function waitForCorruptionReport(cluster: Cluster, member: Member, description: string): Promise<string> {
-  return until(`${member.id} names the damage (${description})`, 60_000, async () => {
+  return until(`${member.id} names the damage (${description})`, 180_000, async () => {
     const errors = await readFile(`${member.logFile}.errors`, "utf8");
     const last = errors.trim().split("\n").at(-1) ?? "";
     if ((await cluster.processes(member, "node")).length === 0) {

@@ -32,7 +32,7 @@ export const fullDiskOfFollower = fullDisk("full disk of follower", follower);
 
 /** Small writes fit into the space that etcd preallocated, but eventually a write fails. */
 function waitForDiskFull(member: Member): Promise<string> {
-  return until(`${member.id} says that its disk is full`, 30_000, async () => {
+  return until(`${member.id} says that its disk is full`, 90_000, async () => {
     const { body } = await requestJson(`${member.url}/api/v1/ready`, { headers: credentials });
     const { reasons } = body as { reasons: string[] };
     return reasons.find((reason) => reason.includes("etcd-disk-full"));

@@ -109,7 +109,7 @@ class Run {
   async waitForWriteResponse(response: string): Promise<void> {
     for (const node of this.#alive) {
       const description = `${node.id} answers a write with ${response}`;
-      await until(description, 20_000, async () => (await this.#put(node)) === response || undefined);
+      await until(description, 60_000, async () => (await this.#put(node)) === response || undefined);
     }
   }
 

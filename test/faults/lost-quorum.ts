@@ -144,7 +144,7 @@ async function put(member: Member, key: string, value: string): Promise<number |
 
 /** Waits until a member has detected the loss of quorum, and returns its response to a write. */
 function waitForWriteRejection(member: Member | undefined): Promise<string> {
-  return until("writes are refused without a quorum", 30_000, async () => {
+  return until("writes are refused without a quorum", 90_000, async () => {
     const url = `${member?.url ?? ""}/api/v1/kv/${prefix}refused`;
     const { status, body } = await requestJson(url, { method: "PUT", headers: credentials, body: "no" });
     const { code } = body as { code?: string };

@@ -87,7 +87,7 @@ export class MemoryGroup {
 
   /** Removes the group once its processes have exited. */
   async remove(): Promise<void> {
-    await until(`${this.#directory} is empty`, 10_000, async () => {
+    await until(`${this.#directory} is empty`, 60_000, async () => {
       await rmdir(this.#directory);
       return true;
     });

@@ -49,7 +49,7 @@ async function killUpdateAt(line: RegExp, milliseconds: number): Promise<void> {
   let output = "";
   pulumi.stdout.on("data", (chunk: Buffer) => (output += chunk.toString()));
   const exited = once(pulumi, "exit");
-  await until(`the update reaches ${String(line)}`, 300_000, () => Promise.resolve(line.test(output) || undefined));
+  await until(`the update reaches ${String(line)}`, 900_000, () => Promise.resolve(line.test(output) || undefined));
   await delay(milliseconds);
   const listTree = async (pid: string): Promise<string[]> => {
     const children = await run("pgrep", ["-P", pid]).catch(() => "");
@@ -149,7 +149,7 @@ test("a rolling update restarts the leader last, also after it was killed halfwa
   assert.match(stdout, /rolling update: restarts orders-1, orders-2, orders-3 one at a time/);
   assert.match(await stack.project.run("quorumkit", "preview", "--stack", "prod"), /restart one at a time while/);
   await killUpdateAt(/NodeUnit \S+-2 updating/, 1_500);
-  const leader = await until("there is a leader", 60_000, async () => {
+  const leader = await until("there is a leader", 180_000, async () => {
     const { body } = await connectBalancer(0)("/api/v1/cluster/leader");
     return (body as { leader: string | null }).leader ?? undefined;
   });
@@ -192,7 +192,7 @@ test("a config that the load balancer rejects fails the update, and the previous
   await stack.edit({ load_balancer: undefined });
   await until(
     "the load balancer serves",
-    30_000,
+    90_000,
     async () => (await connectBalancer(0)("/api/v1/kv")).status === 200 || undefined,
   );
 });

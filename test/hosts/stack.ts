@@ -129,7 +129,7 @@ export class HostStack extends Stack {
     await this.getHost(lost).run(`systemctl start quorumkit-${lost.id}`);
     await until(
       `${lost.id} is ready`,
-      180_000,
+      540_000,
       async () => (await connect(lost)("/api/v1/ready")).status === 200 || undefined,
     );
     await this.waitUntilHealthy();

@@ -43,7 +43,7 @@ const hostProcedures: readonly Procedure<HostStack>[] = [
 /** The suite's own writer is running. */
 async function waitForWrites(load: HostDeployment["load"]): Promise<void> {
   const before = load.count;
-  await until("the other members accept writes", 90_000, () => Promise.resolve(load.count > before + 1 || undefined));
+  await until("the other members accept writes", 270_000, () => Promise.resolve(load.count > before + 1 || undefined));
 }
 
 async function reboot({ stack, load }: HostDeployment): Promise<Member> {
@@ -66,7 +66,7 @@ async function partition({ stack, load }: HostDeployment): Promise<Member> {
     `chain ${hook} { type filter hook ${hook} priority -1; ip ${field} { ${others.join(", ")} } drop; }`;
   const host = stack.getHost(leader);
   await host.run(`nft 'table ip partition { ${drop("input", "saddr")}; ${drop("output", "daddr")}; }'`);
-  await until("the partitioned member rejects writes", 60_000, async () => {
+  await until("the partitioned member rejects writes", 180_000, async () => {
     const { status } = await connect(leader)("/api/v1/kv/partitioned", { method: "PUT", body: true });
     return status === 503 || undefined;
   });

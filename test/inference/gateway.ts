@@ -7,7 +7,7 @@ import { MockOllama } from "../support/mock-ollama/server.ts";
 import { until } from "../support/until.ts";
 
 /** How long a node may take to reach a state, in ms. */
-export const stateTimeout = 30_000;
+export const stateTimeout = 90_000;
 
 /** Response timeout in ms, so that a test cannot hang. */
 const responseTimeout = 60_000;

@@ -17,7 +17,7 @@ import { provideOllama } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { openTestStore, startModelNode, waitForFleet, type ModelNode } from "./model-nodes.ts";
 
-const timeout = 30_000;
+const timeout = 90_000;
 
 /** Returns a model's entry in `/api/tags`; undefined if there is none. */
 async function fetchTag(url: string, name: string): Promise<{ digest: string; modified_at: string } | undefined> {

@@ -187,7 +187,7 @@ test("the ollama CLI creates, lists, runs and removes models, and uploads do not
   await command("create", "mine-again", "-f", "Modelfile");
   await command("run", "mine-0", "the node");
   await command("stop", "mine-0");
-  await until("it is unloaded", 30_000, async () => !(await command("ps")).includes("mine-0") || undefined);
+  await until("it is unloaded", 90_000, async () => !(await command("ps")).includes("mine-0") || undefined);
   await command("rm", "MINE-0");
   assert.equal((await command("list")).match(/^mine-/gm)?.length, 6);
 

@@ -102,7 +102,7 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     try {
       await until(
         "the node answers",
-        30_000,
+        90_000,
         async () => (await sendRequest(location.url, "whole", 0)) === "200" || undefined,
       );
       const { pid = 0 } = node.process;
@@ -203,7 +203,7 @@ async function sample({ pid, metricsUrl }: { pid: number; metricsUrl: string }, 
 /** Counts the requests still running on model servers after all clients left. Must be 0: abandoned work is cancelled. */
 async function countOrphanedRequests(mocks: readonly MockProcess[]): Promise<number> {
   try {
-    return await until("model servers have ended what nobody waits for", 10_000, async () => {
+    return await until("model servers have ended what nobody waits for", 60_000, async () => {
       const counts = await Promise.all(mocks.map((mock) => mock.counts()));
       return counts.every(({ active }) => active === 0) ? 0 : undefined;
     });

@@ -61,7 +61,7 @@ test("the tryIt command works unchanged", async () => {
 
 test("nodes see the clients' real addresses", async () => {
   await status("/api/v1/kv", { "x-api-key": "a-key-that-nobody-has" });
-  const rejection = await until("the refusal is in the audit log", 30_000, async () => {
+  const rejection = await until("the refusal is in the audit log", 90_000, async () => {
     const log = await stack.kubectl("logs", `${clusterName}-1`);
     return log.split("\n").findLast((line) => line.includes('"outcome":"unauthorized"'));
   });

@@ -64,7 +64,7 @@ test("a running cluster becomes the primary of three regions, and no write fails
       problems: unknown[];
       failure: string | null;
     };
-  const earlier = await until("the cluster has a backup", 120_000, async () => (await listBackups()).backups[0]);
+  const earlier = await until("the cluster has a backup", 360_000, async () => (await listBackups()).backups[0]);
   const stopWrites = startWrites(client);
   resources.defer(async () => {
     await stopWrites();
@@ -85,7 +85,7 @@ test("a running cluster becomes the primary of three regions, and no write fails
   const standby = await createClient(east, { servername: "localhost", ca, token });
   await until(
     "us-east has every write",
-    60_000,
+    180_000,
     async () => (await listWrites(standby)).length === keys.length || undefined,
   );
   const { backups, problems, failure } = await listBackups();

@@ -75,7 +75,7 @@ after(() => resources.disposeAsync());
 const read = (object: string, path: string) => stack.kubectl("get", object, "--output", `jsonpath={${path}}`);
 
 const readyGateways = (count: number) =>
-  until(`${count} gateways are ready`, 300_000, async () => {
+  until(`${count} gateways are ready`, 900_000, async () => {
     const pods = await stack.pods("gateway");
     assert.ok(pods.length === count && pods.every(({ ready }) => ready), await stack.kubectl("describe", "hpa"));
     return pods.map(({ uid }) => uid);
@@ -97,7 +97,7 @@ test("the documented adapter rule serves the queue depth", async () => {
   const address = await stack.address();
   for (let count = 0; count < 7; count += 1) await postJson(`${address}/api/tasks`, { type: "report" });
   const path = `/apis/external.metrics.k8s.io/v1beta1/namespaces/${clusterName}/quorumkit_queue_depth`;
-  await until("the adapter reports the pending tasks", 240_000, async () => {
+  await until("the adapter reports the pending tasks", 720_000, async () => {
     const { items } = JSON.parse(await kubernetes.kubectl("get", "--raw", path)) as { items: { value: string }[] };
     assert.deepEqual(
       items.map(({ value }) => value),

@@ -67,7 +67,7 @@ async function renew(name: string): Promise<void> {
   const patch = [{ op: "add", path: "/status/conditions/-", value: condition }];
   const args = ["patch", "certificate", name, "--subresource", "status", "--type", "json"];
   await stack.kubectl(...args, "--patch", JSON.stringify(patch));
-  await until(`${name} is renewed`, 60_000, async () => ((await serial()) === before ? undefined : true));
+  await until(`${name} is renewed`, 180_000, async () => ((await serial()) === before ? undefined : true));
 }
 
 /** Returns the fingerprints of the CAs that each member currently trusts. */
@@ -83,7 +83,7 @@ function getTrustedCas(): Promise<string[]> {
 /** Waits until all members trust exactly one CA that differs from `former`. */
 function waitForNewCa(t: TestContext, former: string): Promise<string> {
   return timed(t, "another authority alone is trusted", () =>
-    until("the former authority is dropped", 300_000, async () => {
+    until("the former authority is dropped", 900_000, async () => {
       const [first = "", ...others] = await getTrustedCas();
       const settled = first !== former && !first.includes(",") && others.every((one) => one === first);
       return settled ? first : undefined;

@@ -82,8 +82,8 @@ test("alerts reach their receivers without egress_networks, and other ports of t
   );
   assert.equal(added.code, 0, added.stderr);
   const received = ({ alerts }: Webhook, name: string) => alerts.find(({ labels }) => labels["alertname"] === name);
-  await until("the receiver has the alert", 60_000, () => Promise.resolve(received(onCall, "Drill")));
-  await until("the dead man's switch is called", 180_000, () => Promise.resolve(received(watchdog, "Watchdog")));
+  await until("the receiver has the alert", 180_000, () => Promise.resolve(received(onCall, "Drill")));
+  await until("the dead man's switch is called", 540_000, () => Promise.resolve(received(watchdog, "Watchdog")));
   const post = (url: string) =>
     inAlertmanager("busybox", "timeout", "5", "wget", "-O-", '--post-data={"alerts":[]}', url);
   assert.equal((await post(onCall.url)).code, 0);

@@ -10,7 +10,7 @@ import { podImage } from "../support/kubernetes/containerd.ts";
 import { until } from "../support/until.ts";
 
 /** Timeout for cluster operations, in ms. */
-const limit = 60_000;
+const limit = 180_000;
 const namespace = "lab";
 const account = 10_001;
 

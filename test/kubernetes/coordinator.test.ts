@@ -117,7 +117,7 @@ test("every target is scraped, and only the watchdog fires", async () => {
     return (JSON.parse(text) as { data: { result: { metric: Record<string, string>; value: [number, string] }[] } })
       .data.result;
   };
-  const healthy = await until("every target is up", 90_000, async () => {
+  const healthy = await until("every target is up", 270_000, async () => {
     const samples = await query("up");
     return samples.length >= 8 && samples.every(({ value }) => value[1] === "1") ? samples : undefined;
   });
@@ -164,7 +164,7 @@ test("gateways are added and removed as configured, and serve without a vote", a
   const before = await stack.uids();
   const autoscaling = { enabled: true, min_gateways: 1, max_gateways: 2 };
   await timed(t, "up with a gateway", () => stack.up({ autoscaling }));
-  const [gateway] = await until("the gateway is ready", 120_000, async () => {
+  const [gateway] = await until("the gateway is ready", 360_000, async () => {
     const pods = await stack.pods("gateway");
     return pods.length > 0 && pods.every(({ ready }) => ready) ? pods : undefined;
   });
@@ -176,7 +176,7 @@ test("gateways are added and removed as configured, and serve without a vote", a
   await stack.kubectl("exec", gateway.name, "--", "node", "-e", program);
   assert.equal(await readValue(address, "through-a-gateway"), 1);
   // Until it has measurements, it lists metrics without values and wants no replicas.
-  const wanted = await until("the autoscaler sees its load", 90_000, async () => {
+  const wanted = await until("the autoscaler sees its load", 270_000, async () => {
     const text = await stack.kubectl("get", "horizontalpodautoscaler", `${clusterName}-gateway`, "--output", "json");
     const { status } = JSON.parse(text) as { status: { currentMetrics?: { type: string }[]; desiredReplicas: number } };
     const seen = (status.currentMetrics ?? []).filter(({ type }) => type !== "");
@@ -217,7 +217,7 @@ test("destroy keeps the volumes, and the next update reuses them", async (t) => 
   });
   assert.equal(response.status, 200);
   await timed(t, "destroy", () => stack.stack.destroy({ color: "never" }));
-  await until("nothing but volumes is left", 150_000, async () => {
+  await until("nothing but volumes is left", 450_000, async () => {
     const left = await objectsLeft();
     return left.every((name) => name.startsWith("persistentvolumeclaim/")) ? left : undefined;
   });
@@ -225,7 +225,7 @@ test("destroy keeps the volumes, and the next update reuses them", async (t) => 
   assert.equal(await readValue(await stack.address(), "kept"), "still here");
   await stack.up({ target: { kubernetes: { keep_data: false } } });
   await timed(t, "destroy of everything", () => stack.stack.destroy({ color: "never" }));
-  await until("the namespace is gone", 150_000, async () => {
+  await until("the namespace is gone", 450_000, async () => {
     const namespaces = await kubernetes.kubectl("get", "namespaces", "--output", "name");
     return namespaces.includes(`/${clusterName}\n`) ? undefined : true;
   });

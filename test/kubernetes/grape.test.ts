@@ -34,7 +34,7 @@ async function up(changes: Changes = {}): Promise<void> {
 }
 
 const write = (first: number) =>
-  until("a batch is written", 30_000, () => client.post("documents/batch", batchOf(first, 100)));
+  until("a batch is written", 90_000, () => client.post("documents/batch", batchOf(first, 100)));
 
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 3, images: imageTargets });

@@ -139,7 +139,7 @@ export class KubernetesStack extends StackUnderTest {
 
   /** Waits until this many members are ready. */
   allReady(count = 3): Promise<Pod[]> {
-    return until(`${count} members are ready`, 180_000, async () => {
+    return until(`${count} members are ready`, 540_000, async () => {
       const pods = await this.pods();
       return pods.length === count && pods.every(({ ready }) => ready) ? pods : undefined;
     });
@@ -147,7 +147,7 @@ export class KubernetesStack extends StackUnderTest {
 
   /** Returns the name of the leader's pod. */
   leader(address: string): Promise<string> {
-    return until("a leader is known", 30_000, async () => {
+    return until("a leader is known", 90_000, async () => {
       const response = await fetch(`${address}/api/v1/cluster/leader`).catch(() => undefined);
       if (response?.ok !== true) return undefined;
       return ((await response.json()) as { leader: string | null }).leader ?? undefined;

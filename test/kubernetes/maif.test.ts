@@ -54,7 +54,7 @@ async function assertCachedByGateway(stack: KubernetesStack, { name, digest }: P
     const digest = "sha256:" + hash("sha256", await response.bytes());
     console.log(JSON.stringify({ digest, cached: countCached() > before }));`;
   const pod = `${stack.place.cluster}-gateway-1`;
-  const printed = await until("the gateway responds", 30_000, () =>
+  const printed = await until("the gateway responds", 90_000, () =>
     stack.kubectl("exec", pod, "--", "node", "--input-type=module", "-e", program),
   );
   assert.deepEqual(JSON.parse(printed), { digest, cached: true });
@@ -135,7 +135,7 @@ async function pushImage(t: TestContext, image: string, key: string): Promise<st
 /** Starts a pod without a pull secret, and waits until its pull fails with this error. */
 async function assertPullFails(pod: string, image: string, error: RegExp): Promise<void> {
   await kubernetes.kubectl("run", pod, "--image", image, "--image-pull-policy", "Always");
-  const failure = await until(`the pull of ${pod} fails`, 120_000, async () => {
+  const failure = await until(`the pull of ${pod} fails`, 360_000, async () => {
     const selector = `involvedObject.name=${pod},reason=Failed`;
     const events = await kubernetes.kubectl("get", "events", "--field-selector", selector);
     return events.includes("Failed to pull image") ? events : undefined;

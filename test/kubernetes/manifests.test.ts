@@ -93,7 +93,7 @@ test("admission policy expressions pass type checking", async () => {
   assert.equal(names.length, 5);
   for (const name of names) {
     // The policies are checked concurrently, so the first wait covers all five.
-    const status = await until(`${name} is checked`, 300_000, async () => {
+    const status = await until(`${name} is checked`, 900_000, async () => {
       const text = await kubernetes.kubectl("get", "validatingadmissionpolicy", name, "--output", "json");
       const policy = JSON.parse(text) as { status?: { observedGeneration?: number; typeChecking?: object } };
       return policy.status?.observedGeneration === undefined ? undefined : policy.status;

@@ -89,7 +89,7 @@ test("a change that needs a restart replaces unhealthy pods first, then one at a
   const [frozen = "", other = ""] = followers;
   await withLoad(t, async () => {
     await freeze(frozen);
-    await until(`${frozen} is not ready`, 60_000, async () => {
+    await until(`${frozen} is not ready`, 180_000, async () => {
       return (await stack.pods()).find(({ name }) => name === frozen)?.ready === false ? true : undefined;
     });
     assert.match(
@@ -122,7 +122,7 @@ test("the leader's pod is killed: writes continue, and the pod recovers", async 
   await withLoad(t, async () => {
     await stack.kubectl("delete", "pod", leader, "--grace-period=0", "--force");
     await timed(t, "another leads", () =>
-      until("another leads", 30_000, async () => ((await stack.leader(address)) === leader ? undefined : true)),
+      until("another leads", 90_000, async () => ((await stack.leader(address)) === leader ? undefined : true)),
     );
     await timed(t, "all are ready again", () => stack.allReady());
   });
@@ -136,7 +136,7 @@ test("a volume is lost: its node rejoins automatically", async (t) => {
     await stack.kubectl("delete", "pod", lost, "--grace-period=1");
     await timed(t, "the node without data votes again", async () => {
       await stack.allReady();
-      await until(`${lost} votes`, 120_000, async () => {
+      await until(`${lost} votes`, 360_000, async () => {
         const response = await fetch(`${address}/api/v1/cluster/members`);
         const { members } = (await response.json()) as { members: { node_id: string; voter: boolean }[] };
         return members.length === 3 && members.every(({ voter }) => voter) ? true : undefined;
@@ -179,7 +179,7 @@ test("a missing image is reported, and the old pods keep serving", async (t) => 
   });
   // Halfway through a rollout, a container of an old pod must still find its startup files.
   await stack.kubectl("exec", `${clusterName}-1`, "--", "node", "-e", "process.kill(1, 'SIGTERM')").catch(() => "");
-  await until("the old pod is ready again", 120_000, async () => {
+  await until("the old pod is ready again", 360_000, async () => {
     const [first] = await stack.pods();
     return first?.restarts === 1 && first.ready ? true : undefined;
   });

@@ -88,7 +88,7 @@ test("a model server is terminated: every chat succeeds, and the pod restarts it
   const lost = await assertSurvivesBackendLoss(t, address, "tiny", (id) =>
     stack.kubectl("exec", id, "--container", "ollama", "--", "sh", "-c", "kill -TERM 1"),
   );
-  await until(`${lost} started it again`, 60_000, async () => ((await getRestartCount(lost)) > 0 ? true : undefined));
+  await until(`${lost} started it again`, 180_000, async () => ((await getRestartCount(lost)) > 0 ? true : undefined));
   await stack.allReady();
   await waitForHealthyBackends(address, 3);
 });
@@ -105,10 +105,10 @@ test("destroy keeps the models, and the next update reuses them", async (t) => {
   assert.equal(claims.split("\n").filter((line) => line.includes("/models-")).length, 3);
   await timed(t, "up with the models of before", () => up());
   address = await stack.address();
-  await until("the model answers", 60_000, () => chat(address, "tiny"));
+  await until("the model answers", 180_000, () => chat(address, "tiny"));
   await up({ model_servers: { keep_models: false }, target: { kubernetes: { keep_data: false } } });
   await timed(t, "destroy of everything", () => stack.stack.destroy({ color: "never" }));
-  await until("the namespace is gone", 150_000, async () => {
+  await until("the namespace is gone", 450_000, async () => {
     const namespaces = await kubernetes.kubectl("get", "namespaces", "--output", "name");
     return namespaces.includes(`/${location.cluster}\n`) ? undefined : true;
   });

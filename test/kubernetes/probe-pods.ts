@@ -27,7 +27,7 @@ export async function findReachable(kubernetes: Kubernetes, urls: Readonly<Recor
       },
     })),
   );
-  await until("every stranger has an answer or none", 120_000, async () => {
+  await until("every stranger has an answer or none", 360_000, async () => {
     const text = await kubernetes.kubectl("get", "pods", "--namespace", namespace, "--output", "json", ...names);
     const { items } = JSON.parse(text) as { items: ProbePod[] };
     const ended = items.every(

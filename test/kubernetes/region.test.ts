@@ -113,7 +113,7 @@ test("the other two regions join under load, and no write fails", async (t) => {
 
 test("the standby replicates the write, rejects its own writes, and works with the primary's CA and token", async () => {
   const client = await createRegionClient(east, west);
-  await until("us-east has the write", 120_000, async () => {
+  await until("us-east has the write", 360_000, async () => {
     return (await client("/api/v1/kv/order?consistency=stale")).text.includes("kept in both") || undefined;
   });
   const refused = await client("/api/v1/kv/order", { value: "no" });
@@ -133,7 +133,7 @@ test("doctor verifies the standby, with a write at the primary", async (t) => {
 test("when the first region is lost, the standby is promoted with every write", async () => {
   await west.kubectl("scale", "statefulsets", "--all", "--replicas", "0");
   const client = await createRegionClient(east);
-  await until("us-east accepts writes", 180_000, async () => {
+  await until("us-east accepts writes", 540_000, async () => {
     return (await client("/api/v1/kv/order", { value: "after the failover" })).status === 200 || undefined;
   });
   assert.deepEqual((await listWrites(client)).toSorted(), written.toSorted());

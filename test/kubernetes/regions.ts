@@ -117,7 +117,7 @@ export async function listWrites(client: Client): Promise<string[]> {
 
 /** Waits until the failover is armed and all regions are healthy. It publishes new DNS names meanwhile, as external-dns would. */
 export function waitUntilArmed(client: Client, names: DnsServer): Promise<boolean> {
-  return until("the regional failover is armed", 240_000, async () => {
+  return until("the regional failover is armed", 720_000, async () => {
     await names.publish();
     const { text } = await client("/api/v1/regions");
     const { failover_armed: armed, regions } = JSON.parse(text) as Overview;

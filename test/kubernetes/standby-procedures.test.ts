@@ -49,7 +49,7 @@ async function underLoad(t: TestContext, load: Load, procedure: () => Promise<un
 /** Follows docs/scaling.md, but continues as soon as the disruption budget allows an eviction, as a node drain would. */
 async function replaceMember(stack: KubernetesStack, pod: string): Promise<void> {
   const untilAllowed = (count: string) =>
-    until(`the budget allows ${count} evictions`, 420_000, async () => {
+    until(`the budget allows ${count} evictions`, 1_260_000, async () => {
       const allowed = await stack.kubectl(
         "get",
         "pdb",

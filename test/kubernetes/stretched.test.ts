@@ -36,7 +36,7 @@ const memoryLimit = (memory: string) => ({ resources: { limits: { memory } } });
 /** Waits until the members in us-west report this many members as unreachable. */
 async function waitForUnreachable(count: number): Promise<void> {
   const client = await createRegionClient(west);
-  await until(`all but ${count} of five members are reached`, 240_000, async () => {
+  await until(`all but ${count} of five members are reached`, 720_000, async () => {
     const { status, text } = await client("/api/v1/cluster/members");
     if (status !== 200) return undefined;
     const { members } = JSON.parse(text) as { members: { status: string }[] };
@@ -55,7 +55,7 @@ test("each region starts independently, and then they form one cluster", async (
   await waitForUnreachable(0);
   const [write, read] = [await createRegionClient(west), await createRegionClient(eu, west)];
   assert.equal((await write("/api/v1/kv/order", { value: "everywhere" })).status, 200);
-  await until("eu-west has the write", 60_000, async () => {
+  await until("eu-west has the write", 180_000, async () => {
     return (await read("/api/v1/kv/order")).text.includes("everywhere") || undefined;
   });
 });

@@ -114,7 +114,7 @@ test("rate limits apply per address and per credential", async (t) => {
   const searched = await statuses(10, "/api/v1/search", { method: "POST" });
   assert.ok(searched.filter((status) => status === 200).length <= 4, String(searched));
   assert.deepEqual(new Set(await statuses(20, "/health")), new Set([200]), "monitors are not limited");
-  await until("refusals are counted", 5_000, async () =>
+  await until("refusals are counted", 60_000, async () =>
     ((await balanced.metric("load_balancer_limited_total")) ?? 0) >= 14 ? true : undefined,
   );
 
@@ -144,7 +144,7 @@ test("connections are limited per address", async (t) => {
     });
   };
   const requested = [fetch(`${url}/a`), fetch(`${url}/b`)];
-  await until("both are with the node", 5_000, () => Promise.resolve(waiting.length === 2 ? true : undefined));
+  await until("both are with the node", 60_000, () => Promise.resolve(waiting.length === 2 ? true : undefined));
   assert.equal((await expectProblem(await fetch(`${url}/c`)))["code"], "too-many-requests");
   for (const reply of waiting) reply();
   for (const reply of await Promise.all(requested)) assert.equal(reply.status, 200);

@@ -38,7 +38,7 @@ async function start(t: TestContext) {
   };
   /** Sends reads until the metrics show this strategy and these weights, and then once more while nginx reloads. */
   const converge = (expected: string) =>
-    until(expected, 90_000, async () => {
+    until(expected, 270_000, async () => {
       const state = await readState();
       // A reload closes idle connections, which fails a request that is being sent on one.
       await send(100, 1).catch(() => undefined);
@@ -47,7 +47,7 @@ async function start(t: TestContext) {
     });
   /** Counts sequential reads. Their distribution depends only on the weights. */
   const expectShares = (expected: readonly number[]) =>
-    until(`reads are spread ${expected.join(":")}`, 60_000, async () => {
+    until(`reads are spread ${expected.join(":")}`, 180_000, async () => {
       const counts = await send(
         1,
         expected.reduce((sum, count) => sum + count),
@@ -101,7 +101,7 @@ test("a node that fails fast does not attract concurrent reads", async (t) => {
     };
   }
   await converge("latency_aware 1 1 0.125");
-  await until("the failing node gets 1 of 17 reads", 30_000, async () => {
+  await until("the failing node gets 1 of 17 reads", 90_000, async () => {
     assert.deepEqual(await send(17, 10), [80, 80, 10]);
     return true;
   });

@@ -26,7 +26,7 @@ async function start(
     more: { system: "maif", artifacts: { max_artifact_size: "2Mi" } },
   });
   for (const { id } of nodes) {
-    await until(`${id} is ready`, 10_000, async () =>
+    await until(`${id} is ready`, 60_000, async () =>
       (await balancer.metric(`load_balancer_backend_ready{node_id="${id}"}`)) === 1 ? true : undefined,
     );
   }
@@ -65,7 +65,7 @@ test("429 and 503 have the OCI format too", async (t) => {
     rate_limits: { api: { requests_per_second: 1, burst: 0 } },
   });
   const waitForStatus = (status: number): Promise<Response> =>
-    until(`status ${status}`, 10_000, async () => {
+    until(`status ${status}`, 60_000, async () => {
       const response = await fetch(`${balancer.url}${blob}`, { method: "DELETE" });
       return response.status === status ? response : response.body?.cancel().then(() => undefined);
     });

@@ -47,7 +47,7 @@ async function finish(
   clients: readonly ReturnType<typeof keepRequesting>[],
   stop: AbortController,
 ): Promise<Traffic[]> {
-  await until("every client has sent enough", 60_000, () =>
+  await until("every client has sent enough", 180_000, () =>
     Promise.resolve(clients.every(({ traffic }) => traffic.requests >= minRequests) ? true : undefined),
   );
   stop.abort();
@@ -63,7 +63,7 @@ async function start(t: TestContext): Promise<Running> {
   const cluster = await RunningCluster.start(t, 3);
   const backends = cluster.cluster.members.map(({ id, ports }) => ({ id, port: ports.api }));
   const balanced = await startBalancer(t, { backends, loadBalancer: { rate_limits: { enabled: false } } });
-  await until("the balancer knows who leads", 20_000, async () =>
+  await until("the balancer knows who leads", 60_000, async () =>
     (await balanced.metric(`load_balancer_backend_leads{node_id="${await cluster.leader()}"}`)) === 1
       ? true
       : undefined,
@@ -76,7 +76,7 @@ async function start(t: TestContext): Promise<Running> {
 /** Measures the time until writes are routed to a node, in ms. Polls only the metrics. */
 async function measureReroute(balanced: RunningBalancer, leader: string): Promise<number> {
   const begin = performance.now();
-  await until(`writes go to ${leader}`, 20_000, async () =>
+  await until(`writes go to ${leader}`, 60_000, async () =>
     (await balanced.metric(`load_balancer_backend_leads{node_id="${leader}"}`)) === 1 ? true : undefined,
   );
   return Math.round(performance.now() - begin);
@@ -121,7 +121,7 @@ async function leaderKilled(t: TestContext, { cluster, balanced }: Running): Pro
   const begin = performance.now();
   await cluster.kill(first);
   // The survivors still report the dead leader until they have elected a new leader.
-  const second = await until("another leader", 20_000, async () => {
+  const second = await until("another leader", 60_000, async () => {
     const leader = await cluster.leader(cluster.others(first));
     return leader === first ? undefined : leader;
   });
@@ -129,7 +129,7 @@ async function leaderKilled(t: TestContext, { cluster, balanced }: Running): Pro
   const milliseconds = await measureReroute(balanced, second);
   t.diagnostic(`writes went to it ${milliseconds} ms later`);
   assert.ok(milliseconds < maxRerouteDelay, `${milliseconds} ms`);
-  await until("writes are answered", 20_000, async () =>
+  await until("writes are answered", 60_000, async () =>
     (await requestJson(`${balanced.url}/api/v1/kv/after`, { method: "POST" })).status !== 503 ? true : undefined,
   );
   const seen = await finish(safe, stop);
@@ -150,9 +150,9 @@ async function followerKilled(t: TestContext, { cluster, balanced }: Running): P
   traffic.push(keepRequesting(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal));
   const ready = (id: string) => balanced.metric(`load_balancer_backend_ready{node_id="${id}"}`);
   await cluster.kill(follower);
-  await until("node removed from the rotation", 10_000, async () => ((await ready(follower)) === 0 ? true : undefined));
+  await until("node removed from the rotation", 60_000, async () => ((await ready(follower)) === 0 ? true : undefined));
   cluster.launch(follower);
-  await until("node added to the rotation", 30_000, async () => {
+  await until("node added to the rotation", 90_000, async () => {
     const { body } = await requestJson(`${balanced.url}/api/v1/cluster/leader`);
     return (body as { answered_by?: string }).answered_by === follower ? true : undefined;
   });

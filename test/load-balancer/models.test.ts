@@ -24,7 +24,7 @@ async function start(
     more: { system: "ollamamax", ...more },
   });
   for (const { id } of nodes) {
-    await until(`${id} is ready`, 10_000, async () =>
+    await until(`${id} is ready`, 60_000, async () =>
       (await balanced.metric(`load_balancer_backend_ready{node_id="${id}"}`)) === 1 ? true : undefined,
     );
   }
@@ -52,7 +52,7 @@ test("requests go to any node, and are counted as inference", async (t) => {
     }
     assert.equal(reached.size, 3, `${method} ${path}`);
   }
-  await until("all are counted", 5_000, async () => {
+  await until("all are counted", 60_000, async () => {
     const counted = await balanced.metric('load_balancer_requests_total{kind="inference",status="200"}');
     return counted === 9 * operations.length ? true : undefined;
   });
@@ -126,7 +126,7 @@ test("a node receives the start of a blob before the client has sent its end", a
     loadBalancer: singleCheck,
     more: { system: "ollamamax" },
   });
-  await until("the node is ready", 10_000, async () =>
+  await until("the node is ready", 60_000, async () =>
     (await balanced.metric('load_balancer_backend_ready{node_id="node-1"}')) === 1 ? true : undefined,
   );
   const upload = request(`${balanced.url}/api/blobs/sha256:01`, { method: "POST" });

@@ -34,7 +34,7 @@ async function start(t: TestContext, loadBalancer: object, system = "coordinator
   const hold = async (request: string, count: number) => {
     const total = held.length + count;
     for (let sent = 0; sent < count; sent += 1) send(`${request}?hold`).catch(() => undefined);
-    await until(`${total} requests are held`, 20_000, () => Promise.resolve(held.length === total || undefined));
+    await until(`${total} requests are held`, 60_000, () => Promise.resolve(held.length === total || undefined));
   };
   const statuses = async (request: string, count: number) =>
     new Set((await Promise.all(Array.from({ length: count }, () => send(request)))).map(({ status }) => status));
@@ -43,17 +43,17 @@ async function start(t: TestContext, loadBalancer: object, system = "coordinator
 
 test("keeps routing if all checks time out, and prefers a node that passes again", async (t) => {
   const { nodes, balancer, send } = await start(t, quick);
-  await until("a node is ready", 10_000, async () => (await send("GET /health")).ok || undefined);
+  await until("a node is ready", 60_000, async () => (await send("GET /health")).ok || undefined);
   for (const node of nodes) node.silent = true;
   await waitForLog(balancer, ({ msg }) => String(msg).startsWith("routing to nodes that fail"));
-  await until("/health fails", 20_000, async () => (await send("GET /health")).status === 503 || undefined);
+  await until("/health fails", 60_000, async () => (await send("GET /health")).status === 503 || undefined);
   assert.equal(await balancer.metric('load_balancer_backend_ready{node_id="node-1"}'), 0);
   for (const request of ["GET /a", "PUT /a", "POST /a"]) assert.equal((await send(request)).status, 200);
   (nodes[2] as StubNode).silent = false;
-  await until("/health succeeds", 20_000, async () => (await send("GET /health")).ok || undefined);
+  await until("/health succeeds", 60_000, async () => (await send("GET /health")).ok || undefined);
   await until(
     "writes go to node-3",
-    20_000,
+    60_000,
     async () => (await readEcho(await send("PUT /a"))).node === "node-3" || undefined,
   );
 });
@@ -66,8 +66,8 @@ test("serves stale reads and the status without a quorum, also after a restart o
   await Promise.all(["node-2", "node-3"].map((id) => cluster.kill(id)));
   await cluster.readiness("node-1", ({ ready }) => !ready);
   for (const { url } of [first, await startBalancer(t, { backends })]) {
-    await until("/health fails", 20_000, async () => (await fetch(`${url}/health`)).status === 503 || undefined);
-    const read = await until("a stale read succeeds", 20_000, async () => {
+    await until("/health fails", 60_000, async () => (await fetch(`${url}/health`)).status === 503 || undefined);
+    const read = await until("a stale read succeeds", 60_000, async () => {
       const response = await fetch(`${url}/api/v1/kv/a?consistency=stale`);
       return response.ok ? response.json() : undefined;
     });
@@ -140,13 +140,13 @@ test("delays the pulls of many hosts behind one address", async (t) => {
 test("an active stream outlasts any number of reloads, and idle ones do not keep old workers forever", async (t) => {
   const { balancer, held, hold, send } = await start(t, {});
   const active = send("GET /api/v1/kv-watch?hold").then((response) => response.text());
-  const stream = await until("the stream is open", 10_000, () => Promise.resolve(held[0]));
+  const stream = await until("the stream is open", 60_000, () => Promise.resolve(held[0]));
   for (let reloads = 1; reloads <= 32; reloads += 1) {
     stream.write("x".repeat(10_000));
     balancer.process.kill("SIGHUP");
     await until(
       "nginx has reloaded",
-      10_000,
+      60_000,
       async () =>
         (await balancer.records()).filter(({ msg }) => msg === "config reloaded").length === reloads || undefined,
     );

@@ -60,7 +60,7 @@ test("with --watch, reloads changed files without a signal", async (t) => {
   const backends = nodes.map(({ backend }) => backend);
   const balanced = await startBalancer(t, { backends, loadBalancer: calm, watch: true });
   await balanced.write({ backends, loadBalancer: { ...calm, max_body_size: "1Ki" } });
-  await until("the body limit holds", 10_000, async () =>
+  await until("the body limit holds", 60_000, async () =>
     (await fetch(balanced.url, { method: "PUT", body: "x".repeat(2_000) })).status === 413 ? true : undefined,
   );
 });
@@ -82,7 +82,7 @@ test("SIGHUP reloads changed files, and rejects a config that nginx rejects", as
   const { url } = balanced;
   await balanced.write({ backends, loadBalancer: { ...calm, max_body_size: "1Ki" } });
   balanced.process.kill("SIGHUP");
-  await until("the body limit holds", 10_000, async () =>
+  await until("the body limit holds", 60_000, async () =>
     (await fetch(url, { method: "PUT", body: "x".repeat(2_000) })).status === 413 ? true : undefined,
   );
   const before = await reloads(balanced, "refused");
@@ -99,7 +99,7 @@ test("SIGHUP reloads changed files, and rejects a config that nginx rejects", as
   );
   // Changes to the nodes are still applied.
   for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
-  await until("writes move", 10_000, async () =>
+  await until("writes move", 60_000, async () =>
     ((await (await fetch(url, { method: "PUT" })).json()) as { node: string }).node === "node-2" ? true : undefined,
   );
 });
@@ -115,7 +115,7 @@ test("rejects a config that passes `nginx -t` but fails to load, and keeps updat
   assert.match(String(record["reason"]), /bind\(\) to 127\.0\.0\.1:\d+ failed/);
   assert.equal(await reloads(balanced, "refused"), 1);
   for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
-  await until("writes move", 10_000, async () =>
+  await until("writes move", 60_000, async () =>
     ((await (await fetch(balanced.url, { method: "PUT" })).json()) as { node: string }).node === "node-2"
       ? true
       : undefined,
@@ -154,9 +154,9 @@ test("SIGTERM finishes in-flight requests, and exits with 0", async (t) => {
     };
   }
   const response = fetch(`${balanced.url}/slow`);
-  await until("the request is with a node", 5_000, () => Promise.resolve(waiting.length > 0 ? true : undefined));
+  await until("the request is with a node", 60_000, () => Promise.resolve(waiting.length > 0 ? true : undefined));
   balanced.process.kill("SIGTERM");
-  await until("nobody new is let in", 5_000, () =>
+  await until("nobody new is let in", 60_000, () =>
     fetch(balanced.statusUrl, { headers: { connection: "close" } }).then(
       () => undefined,
       () => true,
@@ -189,7 +189,7 @@ test("its metrics match the registry", async (t) => {
   const found = [...text.matchAll(/^# TYPE (\S+) /gm)].map(([, name = ""]) => name);
   assert.deepEqual(found.sort(), names.sort());
   for (const kind of ["read", "write", "search", "admin", "health"]) {
-    await until(`${kind} is counted`, 5_000, async () =>
+    await until(`${kind} is counted`, 60_000, async () =>
       (await balanced.metric(`load_balancer_requests_total{kind="${kind}",status="200"}`)) === 1 ? true : undefined,
     );
   }

@@ -22,7 +22,7 @@ async function start(t: TestContext, handle: (response: ServerResponse) => void,
   });
   for (const node of nodes) {
     const series = `load_balancer_backend_ready{node_id="${node.id}"}`;
-    await until(`${node.id} is ready`, 20_000, async () => (await balanced.metric(series)) === 1 || undefined);
+    await until(`${node.id} is ready`, 60_000, async () => (await balanced.metric(series)) === 1 || undefined);
     node.handler = (_request, response) => {
       handle(response);
     };

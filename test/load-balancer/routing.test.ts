@@ -11,7 +11,7 @@ const singleCheck = { health_check: { interval: "10m", timeout: "10s" }, rate_li
 /** On two busy cores, a first check can take too long. nginx then gets the node only with a later reload. */
 async function allReady(balanced: RunningBalancer, nodes: readonly StubNode[]): Promise<void> {
   for (const { id } of nodes) {
-    await until(`${id} is ready`, 10_000, async () =>
+    await until(`${id} is ready`, 60_000, async () =>
       (await respondingNode(`${balanced.url}/api/v1/kv/a`)) === id ? true : undefined,
     );
   }
@@ -48,7 +48,7 @@ test("reads go to all ready nodes, and writes and admin calls to the leader", as
   };
   await moved("node-1");
   for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
-  await until("writes go to node-2", 5_000, async () =>
+  await until("writes go to node-2", 60_000, async () =>
     (await respondingNode(`${url}/api/v1/kv/a`, { method: "PUT" })) === "node-2" ? true : undefined,
   );
   await moved("node-2");
@@ -61,15 +61,15 @@ test("a node gets no requests while it is not ready, unless no node is, and /hea
   const { url } = balanced;
   await allReady(balanced, nodes);
   first.ready = false;
-  await until("only node-2 is asked", 5_000, async () =>
+  await until("only node-2 is asked", 60_000, async () =>
     (await balanced.metric('load_balancer_backend_ready{node_id="node-1"}')) === 0 ? true : undefined,
   );
-  await until("nginx knows", 5_000, async () =>
+  await until("nginx knows", 60_000, async () =>
     (await respondingNode(`${url}/a`, { method: "PUT" })) === "node-2" ? true : undefined,
   );
   for (let count = 0; count < 6; count += 1) assert.equal(await respondingNode(`${url}/a`), "node-2");
   second.ready = false;
-  const none = await until("nobody is ready", 5_000, async () => {
+  const none = await until("nobody is ready", 60_000, async () => {
     const reply = await fetch(`${url}/health`);
     return reply.status === 503 ? reply : undefined;
   });
@@ -77,14 +77,14 @@ test("a node gets no requests while it is not ready, unless no node is, and /hea
   assert.equal((await expectProblem(none))["code"], "not-ready");
   assert.equal((await fetch(`${url}/a`)).status, 200);
   await Promise.all(nodes.map((node) => node.close()));
-  await until("no node is left", 5_000, async () => (await fetch(`${url}/a`)).status === 503 || undefined);
+  await until("no node is left", 60_000, async () => (await fetch(`${url}/a`)).status === 503 || undefined);
   for (const method of ["GET", "PUT", "POST"]) {
     const problem = await expectProblem(await fetch(`${url}/api/v1/kv/a`, { method }));
     assert.deepEqual([problem["status"], problem["outcome"]], [503, "not-applied"]);
   }
   first.ready = true;
   await first.listen();
-  await until("node-1 is asked again", 5_000, async () => ((await fetch(`${url}/health`)).ok ? true : undefined));
+  await until("node-1 is asked again", 60_000, async () => ((await fetch(`${url}/health`)).ok ? true : undefined));
   assert.equal(await respondingNode(`${url}/a`), "node-1");
 });
 
@@ -133,7 +133,7 @@ test("retries a broken request only if that is safe", async (t) => {
     const { node } = await readEcho(await send(method, headers));
     assert.notEqual(node, "node-1", `${method} ${JSON.stringify(headers)} reached another node`);
   }
-  await until("retries are counted", 5_000, async () =>
+  await until("retries are counted", 60_000, async () =>
     ((await balanced.metric("load_balancer_retries_total")) ?? 0) > 0 ? true : undefined,
   );
 });

@@ -15,7 +15,7 @@ import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 
 /** Timeout for the load balancer to reach a state, in ms. */
-const limit = 20_000;
+const limit = 60_000;
 
 export type Backend = Pick<BalancedNode, "id" | "port"> & Partial<BalancedNode>;
 

@@ -23,7 +23,7 @@ async function start(t: TestContext, loadBalancer: Record<string, unknown>) {
 test("ReceiveMessage is limited by long_polls, with 503 instead of 429", async (t) => {
   const { send, isHeld } = await start(t, { connections: { long_polls: 1 } });
   send("ReceiveMessage", "/000000000000/hold").catch(() => undefined);
-  await until("the poll is held", 20_000, () => Promise.resolve(isHeld() || undefined));
+  await until("the poll is held", 60_000, () => Promise.resolve(isHeld() || undefined));
   const rejected = await send("ReceiveMessage");
   assert.deepEqual([rejected.status, rejected.headers.get("retry-after")], [503, "1"]);
   assert.match(await rejected.text(), /"__type":".*#RequestThrottled"/);

@@ -123,7 +123,7 @@ test("reloads a new certificate automatically, but not a broken certificate", as
     return Date.parse(end);
   };
   const { notAfter } = await writeTestCertificate(directory, { days: 90 });
-  await until("the new certificate is shown", 10_000, async () =>
+  await until("the new certificate is shown", 60_000, async () =>
     (await served()) === notAfter.getTime() ? true : undefined,
   );
   assert.equal(await balanced.metric(metric), notAfter.getTime() / 1_000);

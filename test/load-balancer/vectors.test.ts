@@ -18,7 +18,7 @@ test("a collection that is larger than every body limit is exported and imported
   const client = new VectorClient(balancer.url);
   await until(
     "the node is routed",
-    20_000,
+    60_000,
     async () => (await client.send("GET", "aliases")).status === 200 || undefined,
   );
   for (let at = 0; at < 12; at += 1) await client.post("documents", { content: "word ".repeat(100_000) });

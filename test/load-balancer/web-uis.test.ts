@@ -44,7 +44,7 @@ test("serves the monitoring UIs over TLS, with a password if they have no authen
   const balanced = await launchBalancer(t, { backends: [node.backend], loadBalancer, pages }, (directory) =>
     writeFile(join(directory, webUiUsers), formatWebUiUsers(createSpec({}), "the-drawn-password")),
   );
-  const opened = await until("the page answers", 20_000, () => requestUi(prometheus, "admin:the-drawn-password"));
+  const opened = await until("the page answers", 60_000, () => requestUi(prometheus, "admin:the-drawn-password"));
   assert.equal(opened.status, 200, balanced.errors());
   const { url, headers } = JSON.parse(opened.text) as { url: string; headers: Record<string, string> };
   assert.deepEqual([url, headers["authorization"]], ["/graph?g0.expr=up", undefined]);

@@ -84,7 +84,7 @@ function createSend(url: string): data.Send {
   return async <Body>(method: string, path: string, body?: unknown) => {
     const isRaw = body === undefined || typeof body === "string";
     // A node sheds load with 503 while its host stalls.
-    const { response, text } = await until(`${method} ${path} is served`, 0, async () => {
+    const { response, text } = await until(`${method} ${path} is served`, 60_000, async () => {
       const response = await fetch(url + path, {
         method,
         headers: { authorization: `Bearer ${adminToken}`, ...(isRaw ? {} : { "content-type": "application/json" }) },

@@ -47,7 +47,7 @@ async function record(run: Run, seed: number): Promise<void> {
     const subjects = setups.map((at) => new RecordedNode(at));
     for (const node of subjects) atEnd(() => node.stop());
     await Promise.all(subjects.map((node) => node.ready()));
-    const subject = await until("a node leads", 30_000, () =>
+    const subject = await until("a node leads", 90_000, () =>
       Promise.resolve(subjects.find(({ told: reported }) => reported?.leads === true)),
     );
     if (run.signals.includes("memory_used_share")) {

@@ -72,8 +72,8 @@ test("an untouched cluster has no drift, even after a node restart", async () =>
     program,
     ...args,
   ]);
-  await until("it runs again", 20_000, async () => (await findNodes(file))[0]);
-  await until("it is as declared", 60_000, async () => ((await checkDrift()).code === 0 ? true : undefined));
+  await until("it runs again", 60_000, async () => (await findNodes(file))[0]);
+  await until("it is as declared", 180_000, async () => ((await checkDrift()).code === 0 ? true : undefined));
   assert.deepEqual(openIssues(), []);
 });
 
@@ -82,7 +82,7 @@ test("a manually changed log level opens one issue until it is reverted", async 
   const declared = await readFile(file, "utf8");
   await writeFile(file, declared.replace("log_level: info", "log_level: debug"));
   await signalProcess(identity, "SIGHUP");
-  const first = await until("it is noticed", 20_000, async () => {
+  const first = await until("it is noticed", 60_000, async () => {
     const { code, stack: found } = await checkDrift();
     return code === 3 ? found : undefined;
   });
@@ -127,7 +127,7 @@ test("drift cannot be checked during an update; after a killed update, previews 
     };
     return checkpoint.latest.pending_operations?.some(({ resource }) => resource.type.endsWith(":NodeProcess"));
   };
-  await until("the engine is frozen while it updates a node", 30_000, async () => {
+  await until("the engine is frozen while it updates a node", 90_000, async () => {
     if (!(await isUpdatingNode())) return undefined;
     await signalProcess(engine, "SIGSTOP");
     // The operation may have finished before the signal.

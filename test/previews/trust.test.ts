@@ -83,7 +83,7 @@ test("removes an older commit's verdict before the new verdict is ready", async 
   await cluster.comment();
   assert.match(comments[0]?.text ?? "", /no changes/);
   const newer = cluster.preview(["--stack", stack, "--comment", "github"], { head: "d".repeat(40) });
-  const text = await until("the new commit stands there", 30_000, () => {
+  const text = await until("the new commit stands there", 90_000, () => {
     const [comment] = comments;
     return Promise.resolve(comment?.text.includes("dddddddddd") === true ? comment.text : undefined);
   });

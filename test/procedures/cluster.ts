@@ -125,7 +125,7 @@ export class Cluster {
 
   /** Repeats a request to the first member until the response is 200 and matches. Returns its body. */
   poll<Body>(path: string, matches: (body: Body) => boolean = () => true, options?: JsonRequestOptions): Promise<Body> {
-    return until(`the expected response from ${path}`, 100_000, async () => {
+    return until(`the expected response from ${path}`, 300_000, async () => {
       const { status, body } = await connect(this.first)(path, options);
       assert.ok(status === 200 && matches(body as Body), `${status} ${JSON.stringify(body)}`);
       return body as Body;

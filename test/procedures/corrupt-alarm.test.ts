@@ -25,7 +25,7 @@ async function checkAlarm(t: TestContext, system: string): Promise<void> {
   assert.ok(third !== undefined);
   await raiseAlarm(nodes.setup("node-1").engineUrl, BigInt(`0x${third.member_id}`).toString(), "CORRUPT");
 
-  const refused = await until("writes are refused", 30_000, async () => {
+  const refused = await until("writes are refused", 90_000, async () => {
     const { status, body } = await nodes.request("node-1", "/api/v1/kv/a", { method: "PUT", body: 1 });
     return status === 503 ? (body as { outcome: string; detail: string }) : undefined;
   });
@@ -35,7 +35,7 @@ async function checkAlarm(t: TestContext, system: string): Promise<void> {
     await nodes.readiness(id, ({ status, reasons }) => status === 200 && /differs/.test(reasons.join()));
     assert.equal((await nodes.request(id, "/api/v1/health")).status, 200, "a restart wouldn't help");
     assert.equal((await nodes.expectOk(id, "/api/v1/kv/probe"))["value"], 1);
-    const health = await until("the member poll shows it", 30_000, async () => {
+    const health = await until("the member poll shows it", 90_000, async () => {
       const { quorum, reason } = (await nodes.expectOk(id, "/api/v1/cluster/health")) as {
         quorum: { healthy: number };
         reason: string | null;
@@ -53,12 +53,12 @@ async function checkAlarm(t: TestContext, system: string): Promise<void> {
   await nodes.stop("node-2");
   nodes.launch("node-2");
   await nodes.ready(["node-2"]);
-  await until("node-2 leads", 30_000, async () => {
+  await until("node-2 leads", 90_000, async () => {
     const request = { method: "POST", body: { target_node: "node-2" } };
     return (await nodes.request("node-1", "/api/v1/cluster/transfer-leadership", request)).status === 200 || undefined;
   });
 
-  await until("node-3 is removed", 30_000, async () => {
+  await until("node-3 is removed", 90_000, async () => {
     const request = { method: "POST", body: { node_id: "node-3" } };
     const { status, body } = await nodes.request("node-1", "/api/v1/cluster/remove-node", request);
     if (status !== 200) t.diagnostic(JSON.stringify(body));

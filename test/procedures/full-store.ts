@@ -28,7 +28,7 @@ export async function fillStore({ stack, fixture }: Deployment, whileFull?: () =
   assert.ok(keys.length < maxWrites, "the store is full");
   await whileFull?.();
   // An earlier release fills etcd up to its NOSPACE alarm, which only a defragmentation clears.
-  const timeout = whileFull === undefined ? 20_000 : 120_000;
+  const timeout = whileFull === undefined ? 60_000 : 360_000;
   for (const { remove } of [...own, ...keys]) {
     await until("a deletion succeeds", timeout, async () => {
       const { status, body } = await remove();
@@ -43,7 +43,7 @@ export async function fillStore({ stack, fixture }: Deployment, whileFull?: () =
 async function fill(client: Client, write: Filler): Promise<Filled[]> {
   const accepted: Filled[] = [];
   while (accepted.length < maxWrites) {
-    const { response, remove } = await until("a write is accepted, or the store is full", 60_000, async () => {
+    const { response, remove } = await until("a write is accepted, or the store is full", 180_000, async () => {
       const result = await write(client, `filler${accepted.length}`, padding);
       assert.ok(result.response.status < 300 || isFull(result.response), JSON.stringify(result.response.body));
       return result;

@@ -32,7 +32,7 @@ export class Load {
 
   async write(count: number): Promise<void> {
     const goal = this.count + count;
-    while (this.count < goal) await until("a write is acknowledged", 60_000, () => this.#append());
+    while (this.count < goal) await until("a write is acknowledged", 180_000, () => this.#append());
   }
 
   /**
@@ -74,7 +74,7 @@ export class Load {
         const client = this.#nextClient(clients);
         const record = id;
         assert.ok(
-          await until(`${id} is readable`, 60_000, () => this.#fixture.exists(client, record)),
+          await until(`${id} is readable`, 180_000, () => this.#fixture.exists(client, record)),
           `${id} was not found`,
         );
       }

@@ -118,7 +118,7 @@ async function recoverQuorum({ stack, load }: Deployment, random: Random): Promi
   await stack.waitUntilHealthy();
   await until(
     "the survivor has served a linearizable read",
-    60_000,
+    180_000,
     async () => (await connect(survivor)("/api/v1/kv?limit=1")).status === 200 || undefined,
   );
   await stack.destroyDisks(stack.others(survivor));

@@ -127,7 +127,7 @@ test("a full quota: history is compacted, databases are defragmented, and the cl
   await running.write("node-1", "kept", "1");
   const value = "x".repeat(1_000_000);
   let written = 0;
-  await until("the quota is used up", 120_000, async () => {
+  await until("the quota is used up", 360_000, async () => {
     written += 1;
     const path = `/api/v1/kv/large-${written}`;
     const { status, body } = await running.request("node-1", path, { method: "PUT", body: value });

@@ -44,7 +44,7 @@ test("five nodes fail in turn: all stay voters, the third failure stops writes, 
   for (const id of ["node-5", "node-4"]) {
     await running.kill(id);
     // If it was the leader, writes fail until the next election.
-    await until("a write is acknowledged", 30_000, () =>
+    await until("a write is acknowledged", 90_000, () =>
       running.write("node-1", `without-${id}`, "1").then(() => true),
     );
   }

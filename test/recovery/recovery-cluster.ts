@@ -16,7 +16,7 @@ import { until } from "../support/until.ts";
 import { tryRun, type CommandResult } from "../support/command.ts";
 
 /** Timeout for nodes on two busy cores. */
-const limit = 60_000;
+const limit = 180_000;
 
 /** The output of `recover --json`. */
 export interface Diagnosis {

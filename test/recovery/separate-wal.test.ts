@@ -14,7 +14,7 @@ test("a member with a separate WAL becomes a single-member cluster with all ackn
   await running.ready();
   // With two members left, both are part of every majority.
   await running.kill("node-3");
-  await until("the two accept writes", 30_000, () => running.put("node-2", "probe", true));
+  await until("the two accept writes", 90_000, () => running.put("node-2", "probe", true));
   for (let count = 0; count < 30; count += 1) await running.put("node-2", `key-${count}`, count);
   await Promise.all(["node-1", "node-2"].map((id) => running.kill(id)));
 

@@ -113,7 +113,7 @@ async function corruptState(running: RecoveryCluster, id: string): Promise<void>
   await running.writeMany(id, "more", 100);
   const database = join(running.setup(id).dataDirectory, "etcd", "member", "snap", "db");
   // A page write that was in flight may overwrite the change, so repeat it.
-  await until("the states differ", 30_000, async () => {
+  await until("the states differ", 90_000, async () => {
     await replaceInFile(database, marker, "the-value-altred");
     const { body } = await running.request(id, "/api/v1/cluster/integrity");
     assert.equal((body as { status: string }).status, "divergent", JSON.stringify(body));

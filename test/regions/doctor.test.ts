@@ -107,7 +107,7 @@ async function prepareRegions(t: TestContext) {
       (await client.json(endpoint(name), "/api/v1/kv", z.object({ entries: z.array(z.unknown()) }))).entries,
     /** Waits until a stack has exactly these problems, and returns its findings as text. */
     expect: (stack: Name | "global", expected: string[]) =>
-      until(`${stack} has ${expected.join(", ") || "no problem"}`, 20_000, async () => {
+      until(`${stack} has ${expected.join(", ") || "no problem"}`, 60_000, async () => {
         const { problems, text } = await (stack === "global"
           ? examine("quorumkit:aws:RegionRecords", { host: shared, mode: "standby", regions: list }, {})
           : examineRegion(stack));

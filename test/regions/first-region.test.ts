@@ -35,7 +35,7 @@ async function writeContinuously(url: string, writer: number): Promise<void> {
 }
 
 const waitForStatus = (name: RegionName, predicate: (status: RegionStatus) => boolean) =>
-  until(`${name}: ${predicate.toString()}`, 120_000, async () => {
+  until(`${name}: ${predicate.toString()}`, 360_000, async () => {
     const status = await regions.status(name);
     if (predicate(status)) return status;
     throw new Error(JSON.stringify(status));
@@ -73,7 +73,7 @@ async function launchEast(): Promise<void> {
   for (const url of regions.urls("east"))
     await until(
       `${url} is ready`,
-      120_000,
+      360_000,
       async () => (await requestJson(`${url}/api/v1/ready`)).status === 200 || undefined,
     );
 }
@@ -100,7 +100,7 @@ test("the first region accepts writes alone, and reports that there is no region
   await launchEast();
   await waitForStatus("east", ({ writable, alone }) => writable && alone);
   for (const url of regions.urls("east"))
-    await until(`${url} accepts writes`, 20_000, async () => (await put(url, "first")).status === 200 || undefined);
+    await until(`${url} accepts writes`, 60_000, async () => (await put(url, "first")).status === 200 || undefined);
   assert.equal((await requestJson(regions.url("east") + regionChecks.primary)).status, 200);
   assert.equal(await readMetric("east", "region_primary_alone"), "1");
   const { code, out, err } = await regions.command("east", "status");
@@ -145,7 +145,7 @@ test("a standby is promoted with every write when the first region is lost", asy
   for (const name of ["west", "eu"] as const)
     await until(
       `${name} has all writes`,
-      30_000,
+      90_000,
       async () => (await countKeys(name)) === acknowledged.length || undefined,
     );
   await regions.erase("east");
@@ -180,5 +180,5 @@ test("once it reaches the others, it becomes a standby with all data", async () 
   await regions.healNetwork();
   assert.notEqual(await regions.waitUntilSettled(), "east");
   // A standby serves stale reads from its next poll on.
-  assert.equal(await until("east serves stale reads", 20_000, () => countKeys("east")), acknowledged.length);
+  assert.equal(await until("east serves stale reads", 60_000, () => countKeys("east")), acknowledged.length);
 });

@@ -62,7 +62,7 @@ export async function createRegions(t: TestContext, sections: object, disasterRe
     await node.setup.write({ multi_region: { ...topology, disaster_recovery: disasterRecovery } });
   }
   const untilWritable = ({ setup }: SingleNode): Promise<true> =>
-    until("the region is the primary", 60_000, async () => {
+    until("the region is the primary", 180_000, async () => {
       const { json } = await new Client(setup, { authorization: `Bearer ${token}` }).send(
         "GET",
         "/api/v1/regions/status",

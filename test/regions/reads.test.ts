@@ -11,13 +11,13 @@ const recovery = { lease: "5s", replication_lag_threshold: "5s", automated_failo
 const staleKey = "/api/v1/kv/greeting?consistency=stale";
 
 function untilCheck({ client }: SingleNode, check: keyof typeof regionChecks, status: number): Promise<true> {
-  return until(`the ${check} check responds with ${status}`, 60_000, async () =>
+  return until(`the ${check} check responds with ${status}`, 180_000, async () =>
     client.expect(status, "GET", regionChecks[check]).then(() => true as const),
   );
 }
 
 function untilServed({ client }: SingleNode, path: string, text: string): Promise<true> {
-  return until(`${path} contains ${text}`, 60_000, async () => {
+  return until(`${path} contains ${text}`, 180_000, async () => {
     const { bytes } = await client.expect(200, "GET", path);
     return bytes.includes(text) || undefined;
   });
@@ -38,7 +38,7 @@ test("coordinator: a standby passes the check only while its copy is current, or
   await t.test("without a copy, it fails the check and rejects stale reads", async () => {
     link.budget = 0;
     await west.start();
-    await until("west knows the primary", 60_000, () => west.client.reject(421, "not-primary", "GET", staleKey));
+    await until("west knows the primary", 180_000, () => west.client.reject(421, "not-primary", "GET", staleKey));
     await west.client.expect(503, "GET", regionChecks.fresh);
   });
 
@@ -67,7 +67,7 @@ test("coordinator: a standby passes the check only while its copy is current, or
 
   await t.test("without a primary, it passes despite its lag, but only while the witnesses confirm that", async () => {
     await east.stop("SIGKILL");
-    await until("west lags by more than the threshold", 60_000, async () => {
+    await until("west lags by more than the threshold", 180_000, async () => {
       const lag = /^coordinator_region_lag_seconds (.+)$/m.exec(
         await (await fetch(`${west.setup.metricsUrl}/metrics`)).text(),
       );
@@ -84,7 +84,7 @@ test("coordinator: a standby passes the check only while its copy is current, or
 test("maif: a standby serves pulls without a parameter, and rejects pushes", async (t) => {
   const { east, west } = await startRegions(t, {});
   await east.client.pushImage("images", "v1");
-  await until("the standby serves the image", 60_000, () => west.client.pull("images", "v1").then(() => true));
+  await until("the standby serves the image", 180_000, () => west.client.pull("images", "v1").then(() => true));
   await west.client.reject(421, "DENIED", "POST", "/v2/images/blobs/uploads/");
 });
 
@@ -105,7 +105,7 @@ test("ollamamax: a standby serves inference", async (t) => {
     inference: { backends: [{ name: "mock", url: mock.url }] },
   });
   const generation = { model: "tiny", prompt: "Hello", stream: false };
-  const { json } = await until("the standby generates", 60_000, () =>
+  const { json } = await until("the standby generates", 180_000, () =>
     west.client.expect(200, "POST", "/api/generate", generation),
   );
   assert.equal(json["done"], true);

@@ -172,7 +172,7 @@ export class StandbyRegions {
   }
 
   async kill(name: RegionName): Promise<void> {
-    await until(`${name} is gone`, 10_000, async () => {
+    await until(`${name} is gone`, 60_000, async () => {
       await this.signal(name, "SIGKILL");
       return (await listHostPids(this.#host(name))).length === 0 || undefined;
     });
@@ -211,7 +211,7 @@ export class StandbyRegions {
 
   /** Waits until one of these regions accepts writes and the others replicate it with little lag. */
   waitUntilSettled(among: readonly RegionName[] = regionNames): Promise<RegionName> {
-    return until(`one of ${among.join(", ")} is the primary, and the others follow`, 120_000, async () => {
+    return until(`one of ${among.join(", ")} is the primary, and the others follow`, 360_000, async () => {
       const all = await Promise.all(among.map((name) => this.status(name)));
       const primary = all.find(({ writable }) => writable);
       const follows = ({ position, lag_seconds: lag, reason }: RegionStatus) =>

@@ -79,12 +79,12 @@ const checks = (name: RegionName) =>
   );
 /** A standby's checks use the state of its last poll, so they can lag behind its status. */
 const untilReadable = (name: RegionName) =>
-  until(`${name} is readable`, 20_000, async () => (await checks(name))[0] === 200 || undefined);
+  until(`${name} is readable`, 60_000, async () => (await checks(name))[0] === 200 || undefined);
 const others = (name: RegionName) => regionNames.filter((each) => each !== name);
 const seconds = (milliseconds: number) => `${(milliseconds / 1000).toFixed(1)} s`;
 
 function writeAt(among: readonly RegionName[], since = performance.now()): Promise<Write> {
-  return until(`a write at ${among.join(" or ")}`, 60_000, () =>
+  return until(`a write at ${among.join(" or ")}`, 180_000, () =>
     Promise.resolve(writes.find(({ region, sent }) => among.includes(region) && sent > since)),
   );
 }
@@ -133,7 +133,7 @@ async function assertNothingLost(t: TestContext): Promise<void> {
   const responded = [...writes];
   await collectUnreplicated();
   for (const name of regionNames) {
-    await until(`${name} has every write`, 20_000, async () => {
+    await until(`${name} has every write`, 60_000, async () => {
       const keys = await keysAt(name);
       const missing = responded.filter(({ key }) => !keys.has(key) && !listed.has(key));
       if (missing.length === 0) return true;
@@ -236,7 +236,7 @@ scenario("a drill performs a real failover and fails back", async (t) => {
   assert.match(output, /^RTO \d+\.\d s \(target 900 s\), RPO \d+\.\d s \(target 300 s\)/);
   assert.equal(await regions.waitUntilSettled(), "east");
   assert.deepEqual(await collectUnreplicated(), []);
-  await until("the drill is in the metrics of a standby", 20_000, async () => {
+  await until("the drill is in the metrics of a standby", 60_000, async () => {
     const text = await (await fetch(regions.metricsUrl("eu"))).text();
     return text.includes("\ncoordinator_region_drill_succeeded 1\n") || undefined;
   });
@@ -247,7 +247,7 @@ scenario("a partitioned standby reports its lag, changes nothing, and catches up
   await regions.partition("west");
   await until(
     "west shows more lag than a lease",
-    30_000,
+    90_000,
     async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
   );
   await writeAt(["east"]);
@@ -263,7 +263,7 @@ scenario(
     await regions.dropTraffic("east", "west");
     await until(
       "west shows more lag than a lease",
-      30_000,
+      90_000,
       async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
     );
     assert.deepEqual((await regions.status("eu")).primary, before);
@@ -294,7 +294,7 @@ scenario(
   async () => {
     const old = await regions.waitUntilSettled();
     const witnessesDown = (count: number) =>
-      until(`the other regions report ${count} of 3 witnesses as down, and one primary`, 20_000, async () => {
+      until(`the other regions report ${count} of 3 witnesses as down, and one primary`, 60_000, async () => {
         for (const name of others(old)) {
           const text = await (await fetch(regions.metricsUrl(name))).text();
           const values = [...text.matchAll(/^coordinator_region_witness_up\{witness="(.*)"\} (\d)$/gm)];

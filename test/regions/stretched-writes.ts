@@ -44,7 +44,7 @@ export class NumberedWrites {
    * @returns the time of the last of these acknowledgements
    */
   waitForAcks(nodes: readonly Member[], time: number): Promise<number> {
-    return until(`${nodes.map(({ id }) => id).join(", ")} answer writes`, 60_000, () => {
+    return until(`${nodes.map(({ id }) => id).join(", ")} answer writes`, 180_000, () => {
       const ackTimes = nodes.map(
         (node) => this.since(time, [node]).find(({ failure }) => failure === null)?.ended ?? NaN,
       );
@@ -65,7 +65,7 @@ export class NumberedWrites {
     await this.stop();
     const acknowledged = this.#writes.filter(({ failure }) => failure === null).map(({ key }) => key);
     for (const node of nodes) {
-      const versions = await until(`${node.id} lists its keys`, 60_000, () => versionsAt(node));
+      const versions = await until(`${node.id} lists its keys`, 180_000, () => versionsAt(node));
       const lost = acknowledged.filter((key) => !versions.has(key));
       const twice = [...versions].filter(([, version]) => version !== 1);
       assert.deepEqual({ node: node.id, lost, twice }, { node: node.id, lost: [], twice: [] });

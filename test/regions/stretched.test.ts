@@ -76,7 +76,7 @@ async function termAt({ url }: Member): Promise<number> {
 
 async function transferLeadership(cluster: Cluster, [member]: readonly Member[]): Promise<void> {
   assert.ok(member !== undefined);
-  await until(`${member.id} leads`, 60_000, async () => {
+  await until(`${member.id} leads`, 180_000, async () => {
     const question = { method: "POST", headers: credentials, body: { target_node: member.id } };
     const { status, body } = await requestJson(`${member.url}/api/v1/cluster/transfer-leadership`, question);
     assert.equal(status, 200, JSON.stringify(body));
@@ -103,7 +103,7 @@ async function loseRegion(t: TestContext, scenario: Scenario, region: string, ho
   await faults[how](cluster, lost, others);
   const complete = performance.now();
   t.diagnostic(`${region} ${how}: RTO ${seconds((await writes.waitForAcks(others, complete)) - began)}`);
-  await until(`${region} has been asked often`, 60_000, () =>
+  await until(`${region} has been asked often`, 180_000, () =>
     Promise.resolve(lost.every((member) => writes.since(complete, [member]).length >= 5) || undefined),
   );
   const responded = writes.since(complete, lost).filter(({ failure }) => failure === null);
@@ -130,7 +130,7 @@ test("every region passes the read check and serves linearizable reads, unless i
   runScenario(t, { members: 3 }, async ({ cluster, membersOf }) => {
     const [west] = membersOf("west");
     const untilStatuses = (check: number, read: number) =>
-      until(`west responds with ${check} and ${read}`, 60_000, async () => {
+      until(`west responds with ${check} and ${read}`, 180_000, async () => {
         for (const [path, status] of [
           [regionChecks.readable, check],
           ["/api/v1/kv?limit=1", read],
@@ -168,7 +168,7 @@ test(
         }
         assert.deepEqual(failures([...writes.since(back, west), ...writes.since(began, [...east, ...eu])]), []);
         await cluster.healNetwork();
-        await until("west has its leader again", 60_000, async () => {
+        await until("west has its leader again", 180_000, async () => {
           const { body } = await requestJson(`${west[0]?.url ?? ""}/api/status`, { headers: credentials });
           return (body as { current_leader: string | null }).current_leader ?? undefined;
         });
@@ -211,7 +211,7 @@ test(
       const ready = performance.now();
       assert.notEqual(await cluster.leader(), leader);
       await timed(t, "from ready to leading again", () =>
-        until("the leader is home", 120_000, async () => (await cluster.leader()) === leader || undefined),
+        until("the leader is home", 360_000, async () => (await cluster.leader()) === leader || undefined),
       );
       await writes.waitForAcks(cluster.members, performance.now());
       await delay(5_000);

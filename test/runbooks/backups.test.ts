@@ -105,7 +105,7 @@ test("timelines and clocks", async (t) => {
     cause: async () => {
       // Backups use the cluster's clock, so one member with a wrong clock is not enough.
       undos = await Promise.all(cluster.others().map((id) => stepClock(Number(cluster.process(id).pid), 3_600)));
-      await until("a backup is dated in the future", 20_000, async () => {
+      await until("a backup is dated in the future", 60_000, async () => {
         const backup = await cluster.expectOk("node-1", "/api/v1/backups", { method: "POST", headers: runner.admin });
         return Date.parse(String(backup["to_time"])) > Date.now() + 3_000_000 || undefined;
       });

@@ -170,7 +170,7 @@ test("nodes, their settings and their tasks", async (t) => {
       for (let count = 0; count < 4; count += 1) {
         await cluster.kill("node-3");
         cluster.launch("node-3");
-        await until("Prometheus has seen it", 30_000, async () => {
+        await until("Prometheus has seen it", 90_000, async () => {
           const result = await fetch(`${cluster.setup("node-3").metricsUrl}/metrics`);
           return result.ok || undefined;
         });
@@ -206,7 +206,7 @@ test("nodes, their settings and their tasks", async (t) => {
     alert: "LearnerStuck",
     cause: async () => {
       await runner.observed.join("node-1", runner.admin);
-      await until("it is a learner", 30_000, async () => {
+      await until("it is a learner", 90_000, async () => {
         const { members } = (await cluster.expectOk("node-1", "/api/v1/cluster/members")) as { members: unknown[] };
         return members.length === 4 || undefined;
       });

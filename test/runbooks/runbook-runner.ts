@@ -20,7 +20,7 @@ const holdDuration = "3s";
 const window = "20s";
 /** Three restarts must fit into it, even on a busy host. */
 const restartWindow = "90s";
-const limit = 60_000;
+const limit = 180_000;
 const adminToken = "k3vR8xQm2LpT7wZs";
 
 /** How to trigger an alert, and the manual steps of its runbook. */

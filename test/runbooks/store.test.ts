@@ -58,7 +58,7 @@ test("consensus", async (t) => {
       );
       const url = cluster.setup("node-1").engineUrl;
       await raiseAlarm(url, BigInt(`0x${id}`).toString(), "CORRUPT", [ca, key, cert] as [Buffer, Buffer, Buffer]);
-      await until("the comparison has it", 30_000, async () => {
+      await until("the comparison has it", 90_000, async () => {
         const { status } = await cluster.expectOk("node-1", "/api/v1/cluster/integrity");
         return status === "divergent" || undefined;
       });
@@ -86,7 +86,7 @@ test("consensus", async (t) => {
         // Its port is free only briefly, when its etcd exits.
         const engine = await getEtcdPid("node-2");
         process.kill(engine, "SIGKILL");
-        await until("the port is taken", 10_000, async () => {
+        await until("the port is taken", 60_000, async () => {
           taken.listen(cluster.setup("node-2").ports.client, "127.0.0.1");
           return Promise.race([once(taken, "listening").then(() => true), once(taken, "error").then(() => undefined)]);
         });

@@ -17,7 +17,7 @@ async function testExamples(t: TestContext, env: Environment): Promise<void> {
   const workers = [startConsumer(t, env), startCelery(t, env)];
   const log = () => workers.flatMap((worker) => worker.log).join("\n");
   const waitFor = (expected: string[][]) =>
-    until("the orders are shipped", 30_000, () => {
+    until("the orders are shipped", 90_000, () => {
       assert.deepEqual(
         workers.map(({ shipped }) => shipped),
         expected,

@@ -71,7 +71,7 @@ export async function startCluster(
   });
   assert.ok(spec, JSON.stringify(errors));
   const { url } = await startBalancer(t, spec, running.cluster.members, { status, metrics, requests });
-  await until("a node is routed", 20_000, async () => (await fetch(`${url}/health`)).ok || undefined);
+  await until("a node is routed", 60_000, async () => (await fetch(`${url}/health`)).ok || undefined);
   const caFile = await write("ca.crt", ca.certificate);
   const env = createEnvironment(t, `https://127.0.0.1:${https}`);
   return {

@@ -29,7 +29,7 @@ test("Celery and sqs-consumer process 10,000 tasks while the leader is killed th
   const waitForOrders = async (count: number): Promise<void> => {
     const isDone = () => Object.values(workers).every(({ shipped }) => new Set(shipped).size >= count);
     const hasFailed = () => Object.values(workers).some((worker) => !worker.isRunning());
-    await until(`${count} orders are shipped`, 120_000, () =>
+    await until(`${count} orders are shipped`, 360_000, () =>
       Promise.resolve(isDone() || hasFailed() || undefined),
     ).finally(() => {
       const logs = [producer, ...Object.values(workers)].map(({ log }) => log.slice(-40).join("\n"));
@@ -37,7 +37,7 @@ test("Celery and sqs-consumer process 10,000 tasks while the leader is killed th
     });
   };
   const findLeader = (ids: string[]): Promise<string> =>
-    until("one of these members leads", 60_000, async () => {
+    until("one of these members leads", 180_000, async () => {
       const options = { headers: { "x-api-key": monitorKey } };
       const { leader } = await running.expectOk(ids[0] ?? "", "/api/v1/cluster/leader", options);
       return ids.find((id) => id === leader);

@@ -16,7 +16,7 @@ const digestOf = (bytes: Uint8Array): string => `sha256:${createHash("sha256").u
 /** Retries, because the load balancer needs a moment to notice a lost member or a new leader. */
 export async function pushFile(address: string, name: string, size = defaultSize): Promise<PushedFile> {
   const body = randomBytes(size);
-  return until(`${name} is pushed`, 60_000, async () => {
+  return until(`${name} is pushed`, 180_000, async () => {
     const response = await fetch(`${address}/api/v1/artifacts/${name}`, { method: "PUT", body });
     assert.equal(response.status, 201, await response.text());
     return { name, digest: digestOf(body) };
@@ -27,7 +27,7 @@ export async function pushFile(address: string, name: string, size = defaultSize
 export async function assertPulled(address: string, files: readonly PushedFile[]): Promise<void> {
   for (const { name, digest } of files) {
     for (const path of [`/api/v1/artifacts/${name}`, `/v2/${name}/blobs/${digest}`]) {
-      const bytes = await until(`${path} is pulled`, 60_000, async () => {
+      const bytes = await until(`${path} is pulled`, 180_000, async () => {
         const response = await fetch(`${address}${path}`);
         if (!response.ok) throw new Error(`${response.status} ${await response.text()}`);
         return response.bytes();

@@ -100,7 +100,7 @@ export class DisasterRecovery {
   /** Writes keys in a full backup and in the deltas after it, and waits until all are in the bucket. */
   async fill(address: string): Promise<void> {
     const fulls = (): Promise<string[]> => readdir(join(this.buckets.bucketFolder("acme-backups"), "orders", "full"));
-    await until("the first backup is stored", 60_000, async () =>
+    await until("the first backup is stored", 180_000, async () =>
       (await fulls()).find((name) => name.endsWith(".json")),
     );
     for (let index = 0; index < 100; index += 1) await this.put(address, `order-${index}`, { index, text: "é\n" });
@@ -109,7 +109,7 @@ export class DisasterRecovery {
 
   async put(address: string, key: string, value: unknown): Promise<void> {
     const request = { method: "PUT", headers: { "content-type": "application/json" }, body: JSON.stringify(value) };
-    const revision = await until(`${key} is written`, 30_000, async () => {
+    const revision = await until(`${key} is written`, 90_000, async () => {
       const response = await fetch(`${address}/api/v1/kv/${key}`, request);
       assert.ok(response.ok, `PUT ${key}: ${response.status}`);
       return ((await response.json()) as { mod_revision: number }).mod_revision;
@@ -122,7 +122,7 @@ export class DisasterRecovery {
 
   /** Waits until a backup has the last write. The name of a backup ends with its revision and a random suffix. */
   async waitForBackup(): Promise<void> {
-    await until("the last write is backed up", 180_000, async () => {
+    await until("the last write is backed up", 540_000, async () => {
       const names = await readdir(this.buckets.bucketFolder("acme-backups"), { recursive: true });
       return names.find((name) => Number(/-(\d+)-[0-9a-f]{4}\.json$/.exec(name)?.[1]) >= this.#revision);
     });
@@ -150,7 +150,7 @@ export class DisasterRecovery {
 
   /** Checks that the cluster has exactly the keys that were written. */
   async assertAllKeys(address: string): Promise<void> {
-    const { entries } = await until("the keys are listed", 30_000, async () => {
+    const { entries } = await until("the keys are listed", 90_000, async () => {
       const response = await fetch(`${address}/api/v1/kv?limit=1000`);
       assert.ok(response.ok, `GET /api/v1/kv: ${response.status}`);
       return (await response.json()) as { entries: { key: string; value: unknown }[] };

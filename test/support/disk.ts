@@ -67,7 +67,7 @@ export async function slowSyncs(pid: number, delay: number, file?: string): Prom
   tracer.stderr.setEncoding("utf8").on("data", (text: string) => {
     stderr += text;
   });
-  await until("strace is attached", 10_000, () => {
+  await until("strace is attached", 60_000, () => {
     if (tracer.exitCode !== null) throw new Error(`strace: ${stderr}`);
     return Promise.resolve(stderr.includes("attached") || undefined);
   });

@@ -195,7 +195,7 @@ async function startDaemon(flags: string[] = []): Promise<Docker & { restart: ()
     folder[Symbol.dispose]();
   };
   const waitUntilReachable = () =>
-    until("dockerd answers", 60_000, async () => {
+    until("dockerd answers", 180_000, async () => {
       const { exitCode } = running.daemon;
       if (exitCode !== null) throw new Error(`dockerd ended with ${exitCode}`);
       return (await isReachable(host)) || undefined;

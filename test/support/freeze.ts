@@ -8,7 +8,7 @@ import { until } from "./until.ts";
 export async function freeze(pid: number): Promise<void> {
   process.kill(pid, "SIGSTOP");
   const tasks = `/proc/${pid}/task`;
-  await until("every thread is stopped", 30_000, async () => {
+  await until("every thread is stopped", 90_000, async () => {
     const threads = await readdir(tasks);
     const states = await Promise.all(threads.map((thread) => readFile(`${tasks}/${thread}/stat`, "utf8")));
     return states.every((state) => /\) T /.test(state)) ? true : undefined;

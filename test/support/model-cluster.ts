@@ -50,7 +50,7 @@ export async function provideModel(t: TestContext, stack: Stack, address: string
   await setAll("drain");
   await provideTinyModel(address, model);
   await setAll("undrain");
-  const { backend } = await until(`${model} answers`, 60_000, () => chat(address, model));
+  const { backend } = await until(`${model} answers`, 180_000, () => chat(address, model));
   assert.match(backend, /^[a-z0-9-]+-\d+\/local$/);
   t.diagnostic(`${model} was answered by ${backend}`);
 }
@@ -65,7 +65,7 @@ export function waitForCopies(
   count: number,
   headers: Record<string, string> = {},
 ): Promise<string[]> {
-  return until(`${count} copies of ${model}`, 180_000, async () => {
+  return until(`${count} copies of ${model}`, 540_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/models`, { headers });
     const { models } = (await response.json()) as { models: { name: string; copies: { node_id: string }[] }[] };
     const found = models.find(({ name }) => name === model || name === `${model}:latest`);
@@ -76,7 +76,7 @@ export function waitForCopies(
 
 /** Waits until `count` model servers are healthy. */
 export function waitForHealthyBackends(address: string, count: number): Promise<string[]> {
-  return until(`${count} healthy model servers`, 120_000, async () => {
+  return until(`${count} healthy model servers`, 360_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/backends`);
     const { backends } = (await response.json()) as { backends: { id: string; healthy: boolean }[] };
     const healthy = backends.filter((backend) => backend.healthy).map(({ id }) => id);

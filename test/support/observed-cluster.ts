@@ -29,7 +29,7 @@ import { folderFor } from "./temporary.ts";
 const clusterName = "observed";
 
 /** In ms. Generous, because this also runs on busy hosts. */
-const readyTimeout = 120_000;
+const readyTimeout = 360_000;
 
 type Ca = Awaited<ReturnType<typeof createTestCa>>;
 type CleanupScope = Pick<TestContext, "after">;

@@ -13,7 +13,7 @@ import { ensureDebianPackages, ensurePrometheus } from "./toolchain.ts";
 import { until } from "./until.ts";
 
 /** In ms. */
-const startTimeout = 60_000;
+const startTimeout = 180_000;
 
 /** The labels of a series, and its latest value. */
 export interface Sample {

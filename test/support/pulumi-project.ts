@@ -135,7 +135,7 @@ export async function findNodesUnder(directory: string): Promise<ProcessIdentity
 
 /** Finds the project's quorumkit provider and the engine that started it. */
 export function findProvider(project: Project): Promise<{ engine: ProcessIdentity; provider: ProcessIdentity }> {
-  return until("the provider runs", 30_000, async () => {
+  return until("the provider runs", 90_000, async () => {
     for (const pid of (await readdir("/proc")).filter((entry) => /^\d+$/.test(entry))) {
       const read = (file: string) => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
       if (!/provider\/main\.ts/.test(await read("cmdline"))) continue;

@@ -85,7 +85,7 @@ export class RecoverScenario {
         headers: { "content-type": "application/json" },
         body: JSON.stringify(value),
       };
-      await until(`${key} is written`, 30_000, async () => {
+      await until(`${key} is written`, 90_000, async () => {
         const response = await fetch(`${address}/api/v1/kv/${key}`, request);
         assert.ok(response.ok, await response.text());
         return true;

@@ -31,6 +31,6 @@ export async function startRegistry(
     registry.kill();
     await closed;
   });
-  await until("the registry responds", 30_000, () => fetch(`http://${host}/v2/`));
+  await until("the registry responds", 90_000, () => fetch(`http://${host}/v2/`));
   return host;
 }

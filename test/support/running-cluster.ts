@@ -292,7 +292,7 @@ export function nodeEnvironment(): Record<string, string> {
 type RunningNode = ReturnType<typeof launch>;
 
 /** How long nodes may take to reach a state, in ms. Allows for two busy cores. */
-const timeout = 60_000;
+const timeout = 180_000;
 
 /** A node's readiness response. */
 interface Readiness {

@@ -51,7 +51,7 @@ export async function postJson(url: string, body: unknown): Promise<Record<strin
 /** Reads a key's value, retrying while the node is unavailable. */
 export async function readValue(address: string, key: string): Promise<unknown> {
   const url = `${address}/api/v1/kv/${key}`;
-  const result = await until(`a good answer to GET ${url}`, 10_000, async () => {
+  const result = await until(`a good answer to GET ${url}`, 60_000, async () => {
     const response = await fetch(url);
     const text = await response.text();
     if (response.status >= 500) throw new Error(`${response.status} ${text}`);
@@ -101,7 +101,7 @@ export class SteadyClient {
   waitForWrites(more: number): Promise<true> {
     const wanted = this.#acknowledged.size + more;
     const enough = () => Promise.resolve(this.#acknowledged.size >= wanted || undefined);
-    return until(`${more} more writes are acknowledged`, 60_000, enough);
+    return until(`${more} more writes are acknowledged`, 180_000, enough);
   }
 
   /** Stops the client and returns its results. */

@@ -6,15 +6,10 @@ import { setTimeout as delay } from "node:timers/promises";
 const minPause = 50;
 const maxPause = 1_000;
 
-/** Callers give limits for an idle host; everything takes longer alongside other test phases. */
-const timeoutFactor = 3;
-
-/** In ms. A wait ends as soon as the condition holds, so a long timeout costs nothing and outlasts the stalls of a busy host. */
-const minTimeout = 60_000;
-
 /**
- * Polls until the result is not undefined and returns it. On timeout (`limit` in ms, extended as above), throws with `what`
- * and the last error. Slow polls, such as kubectl calls, are repeated less often to leave CPU for the awaited work.
+ * Polls until the result is not undefined and returns it. After `limit`, throws with `what` and the last error. Slow polls,
+ * such as kubectl calls, are repeated less often to leave CPU for the awaited work.
+ * @param limit in ms. It only ends a test that hangs, so choose one that outlasts the stalls of a busy host
  */
 export async function until<Result>(
   what: string,
@@ -22,7 +17,6 @@ export async function until<Result>(
   poll: () => Promise<Result | undefined>,
 ): Promise<Result> {
   const begin = performance.now();
-  const timeout = Math.max(minTimeout, timeoutFactor * limit);
   let last: unknown;
   for (;;) {
     const pollStart = performance.now();
@@ -33,7 +27,7 @@ export async function until<Result>(
       last = error;
     }
     const now = performance.now();
-    if (now - begin > timeout) throw new Error(`not within ${timeout / 1000} s: ${what}`, { cause: last });
+    if (now - begin > limit) throw new Error(`not within ${limit / 1000} s: ${what}`, { cause: last });
     await delay(Math.min(maxPause, Math.max(minPause, 3 * (now - pollStart))));
   }
 }

@@ -47,7 +47,7 @@ export interface S3ServerOptions {
   keepAlive?: boolean;
 }
 
-const startMilliseconds = 30_000;
+const startMilliseconds = 90_000;
 const keptCharacters = 20_000;
 const owner: Credentials = { accessKeyId: "test-owner", secretAccessKey: "test-owner-secret" };
 

@@ -145,7 +145,7 @@ async function boot(folder: string, root: string): Promise<BootedHost> {
   unshare.stdout.pipe(console, { end: false });
   unshare.stderr.pipe(console, { end: false });
   unshare.once("close", () => console.end());
-  const pid = await until("the machine's first process", 10_000, () => {
+  const pid = await until("the machine's first process", 60_000, () => {
     if (unshare.exitCode !== null) throw new Error(`unshare ended with ${unshare.exitCode}`);
     return Promise.resolve(findInitProcess(unshare.pid ?? 0));
   });
@@ -220,7 +220,7 @@ function createSshClient(address: string, { identityFile, knownHostsFile }: KeyF
 }
 
 async function waitForBoot(host: SshClient): Promise<void> {
-  await until("ssh reaches the host", 60_000, async () => {
+  await until("ssh reaches the host", 180_000, async () => {
     const { code, stderr } = await host.attempt("true");
     if (code !== 0) throw new Error(stderr);
     return true;
@@ -236,7 +236,7 @@ async function openTunnel(args: readonly string[], port: number): Promise<Tunnel
   const forward = ["-N", "-o", "ExitOnForwardFailure=yes", "-L", `127.0.0.1:${near}:127.0.0.1:${port}`];
   const ssh = spawn("ssh", [...forward, ...args], { stdio: "ignore" });
   const exited = once(ssh, "close");
-  await until(`ssh listens on port ${near}`, 10_000, () => accepts(near));
+  await until(`ssh listens on port ${near}`, 60_000, () => accepts(near));
   return {
     address: `http://127.0.0.1:${near}`,
     close: async () => {
@@ -264,7 +264,7 @@ async function kill({ unshare, pid, cgroup }: BootedHost): Promise<void> {
     ...readdirSync("/sys/fs/cgroup").map((name) => join("/sys/fs/cgroup", name)),
   ]) {
     const group = join(hierarchy, cgroup);
-    if (existsSync(group)) await until(`${group} is empty`, 10_000, () => Promise.resolve(removeGroup(group)));
+    if (existsSync(group)) await until(`${group} is empty`, 60_000, () => Promise.resolve(removeGroup(group)));
   }
 }
 

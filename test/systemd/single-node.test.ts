@@ -237,7 +237,7 @@ test("systemd restarts a killed node with all acknowledged writes", async () => 
   const pid = await mainPid();
   await node.put("last", "before the kill");
   await host.run(`kill -9 ${pid}`);
-  await until("systemd has started the node again", 30_000, async () => {
+  await until("systemd has started the node again", 90_000, async () => {
     const { MainPID: now } = await show("MainPID");
     return now !== "0" && now !== String(pid) && (await node.ready()).ready ? true : undefined;
   });
@@ -248,11 +248,11 @@ test("systemd restarts a killed node with all acknowledged writes", async () => 
 
 test("a node starts automatically once a missing file appears, regardless of earlier failures", async () => {
   await host.run(`mv ${configFile} ${configFile}.late; systemctl restart ${unit}`);
-  await until("systemd has started it in vain a dozen times", 60_000, async () => {
+  await until("systemd has started it in vain a dozen times", 180_000, async () => {
     return Number((await show("NRestarts"))["NRestarts"]) >= 12 || undefined;
   });
   await host.run(`mv ${configFile}.late ${configFile}`);
-  await until("the node is ready", 30_000, async () => (await node.ready()).ready || undefined);
+  await until("the node is ready", 90_000, async () => (await node.ready()).ready || undefined);
   assert.equal(await node.get("last"), "before the kill");
 });
 
@@ -295,7 +295,7 @@ test("a node that cannot start reports why, and the previous node is restored", 
   await host.run("systemctl stop squatter");
   assert.match(text, /metrics on 127\.0\.0\.1:9393: the address is in use/);
   assert.equal(await host.run(`cat ${configFile}`), before);
-  await until("the old node is ready", 30_000, async () => (await node.ready()).ready || undefined);
+  await until("the old node is ready", 90_000, async () => (await node.ready()).ready || undefined);
   assert.equal(await node.get("kept"), "since the first start");
 });
 

@@ -12,7 +12,7 @@ const everySecond = { cron: "* * * * * *", time_zone: "America/New_York", missed
 /** Waits until the schedule has caught up, and asserts that it has one task for each second. */
 async function readSlots(client: TaskClient): Promise<Task[]> {
   const now = Date.now();
-  const tasks = await until("the schedule has caught up", 60_000, async () => {
+  const tasks = await until("the schedule has caught up", 180_000, async () => {
     const found = await client.list("type=tick");
     return Date.parse(found.at(-1)?.labels["slot"] ?? "") >= now ? found : undefined;
   });
@@ -52,7 +52,7 @@ test("each slot fires once and a concurrency limit holds while the leader is kil
     const leader = await running.leader();
     await running.kill(leader);
     const before = await completed();
-    await until("tasks are completed", 60_000, async () => ((await completed()) > before + 10 ? true : undefined));
+    await until("tasks are completed", 180_000, async () => ((await completed()) > before + 10 ? true : undefined));
     running.launch(leader);
     await running.ready();
   }

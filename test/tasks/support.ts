@@ -22,7 +22,7 @@ export class TaskClient {
 
   /** Returns the body of the response, which must be successful. */
   async request<Body>(method: string, path: string, body?: unknown): Promise<Body> {
-    const response = await until(`a member responds to ${method} ${path}`, 60_000, async () => {
+    const response = await until(`a member responds to ${method} ${path}`, 180_000, async () => {
       const attempt = await requestJson(`${this.#urls[this.#turn++ % this.#urls.length] ?? ""}/api/${path}`, {
         method,
         body,

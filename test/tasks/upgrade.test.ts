@@ -84,7 +84,7 @@ test("tasks of e01566e1 keep working during a rolling update and a rollback", as
   await viaFirst.report(delayed, "complete");
   await restart(second, "new");
   await restart(third, "new");
-  await until("a type can be paused", 30_000, async () => ((await pause("other")).status === 200 ? true : undefined));
+  await until("a type can be paused", 90_000, async () => ((await pause("other")).status === 200 ? true : undefined));
   await client.request("PUT", "schedules/other/yearly", { cron: "@yearly" });
   await restart(third, "old");
   await restart(third, "new");

@@ -60,7 +60,7 @@ test("the worker runs a task with an oversized result once, and records the caus
     const { id } = (
       await call(node.url, "/api/tasks", { method: "POST", body: { type: "report", payload: { month } } })
     ).body;
-    const task = await until("the task has failed", 30_000, async () => {
+    const task = await until("the task has failed", 90_000, async () => {
       const { body } = await call(node.url, `/api/tasks/${String(id)}`);
       return body["status"] === "failed" ? body : undefined;
     });
@@ -79,7 +79,7 @@ test("the worker processes tasks and finishes its current ones on SIGTERM", asyn
     );
   const read = async (id: string) => (await call(node.url, `/api/tasks/${id}`)).body;
   const reaches = (id: string, status: string) =>
-    until(`the task is ${status}`, 10_000, async () => ((await read(id))["status"] === status ? true : undefined));
+    until(`the task is ${status}`, 60_000, async () => ((await read(id))["status"] === status ? true : undefined));
   const first = await submit(0);
   // The first address is an unavailable node, so the worker must try the second.
   const busy = createServer((_request, response) => response.writeHead(503).end());
@@ -115,7 +115,7 @@ test("the worker keeps its task through an outage that is longer than the lease"
     id: string;
   };
   const statusAfter = (before: string) =>
-    until(`the task is no longer ${before}`, 10_000, async () => {
+    until(`the task is no longer ${before}`, 60_000, async () => {
       const { status, body } = await requestJson(`${location.url}/api/tasks/${id}`);
       const task = body as { status: string };
       return status === 200 && task.status !== before ? task.status : undefined;

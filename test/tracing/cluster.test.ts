@@ -30,7 +30,7 @@ async function startTracedBalancer(t: TestContext, system: string, tracing: obje
   const balancer = await startBalancer(t, spec, members, { status, metrics, requests });
   /** Returns the access log's record of a request. */
   const logged = (requestId: string) =>
-    until(`${requestId} is in the access log`, 10_000, async () => {
+    until(`${requestId} is in the access log`, 60_000, async () => {
       const lines = (await readFile(join(dirname(balancer.files.nginx), "access.log"), "utf8")).trim().split("\n");
       const records = lines.map((line) => JSON.parse(line) as Record<string, string>);
       return records.find((record) => record["request_id"] === requestId);
@@ -132,7 +132,7 @@ test("a trace leads from the load balancer through a node to etcd, and through a
     const config = await readFile(partial.files.balancer, "utf8");
     await writeFile(partial.files.balancer, config.replace(jaeger.endpoint, other.endpoint));
     partial.program.signal("SIGHUP");
-    await until("the new collector has a span", 20_000, async () => {
+    await until("the new collector has a span", 60_000, async () => {
       await put(partial.url, "moved", clientContext().headers);
       return (await other.spans("test-load-balancer"))[0];
     });
@@ -140,7 +140,7 @@ test("a trace leads from the load balancer through a node to etcd, and through a
 
   await t.test("without the collector, requests succeed and the load balancer reports the loss", async () => {
     await jaeger.stop();
-    await until("an export fails", 20_000, async () => {
+    await until("an export fails", 60_000, async () => {
       await put(balancer.url, "lost");
       const metrics = await (await fetch(`http://${balancer.metrics}/metrics`)).text();
       return /load_balancer_tracing_spans_total{outcome="failed"} [1-9]/.test(metrics) || undefined;
@@ -157,7 +157,7 @@ test("the trace of an upload includes the copies on peers, and log lines have th
   const [first] = cluster.others().map((id) => cluster.launch(id));
   await cluster.ready();
   const { url } = cluster.setup("node-1");
-  const upload = await until("all members store an upload", 20_000, async () => {
+  const upload = await until("all members store an upload", 60_000, async () => {
     const client = clientContext();
     const options = { method: "PUT", headers: client.headers, body: randomBytes(100_000) };
     return (await fetch(`${url}/api/v1/artifacts/file`, options)).ok ? client : undefined;

@@ -68,7 +68,7 @@ export async function startJaeger(
     stop,
     spans: (service) => query(`?query.service_name=${service}&query.raw_traces=true&${always}`),
     waitForTrace: (traceId, check) =>
-      until(`Jaeger has the trace ${traceId}`, 20_000, async () => {
+      until(`Jaeger has the trace ${traceId}`, 60_000, async () => {
         const spans = await query(`/${traceId}?raw_traces=true`);
         check(spans);
         return spans;

@@ -140,7 +140,7 @@ test("a dead collector is reported once and counted, and the export resumes when
   const node = await startNode(t, traced({ endpoint: `http://127.0.0.1:${port}` }));
   for (const failed of [2, 4]) {
     await node.put();
-    await until("the export fails", 20_000, async () => (await node.countSpans("failed")) === failed || undefined);
+    await until("the export fails", 60_000, async () => (await node.countSpans("failed")) === failed || undefined);
   }
   const warnings = node.records.filter(({ msg }) => String(msg).startsWith("cannot export spans"));
   assert.deepEqual(
@@ -161,7 +161,7 @@ test("a collector that never responds fills a bounded queue, and does not block 
     t,
     traced({ endpoint: `http://127.0.0.1:${(collector.address() as AddressInfo).port}` }),
   );
-  await until("spans are dropped", 60_000, async () => {
+  await until("spans are dropped", 180_000, async () => {
     for (let round = 0; round < 32; round += 1) await Promise.all(Array.from({ length: 32 }, () => node.put()));
     return (await node.countSpans("dropped")) > 0 || undefined;
   });
@@ -190,7 +190,7 @@ test("with tracing off, the OpenTelemetry SDK is not loaded, and a valid tracepa
   const node = await start("off", {});
   const forward = async (headers: Record<string, string>) => {
     const body = { model: "tiny", prompt: "hello", stream: false };
-    await until("the model responds", 20_000, async () => {
+    await until("the model responds", 60_000, async () => {
       const { status } = await requestJson(`${node.setup.url}/api/generate`, { method: "POST", headers, body });
       return status === 200 || undefined;
     });

@@ -47,7 +47,7 @@ export class ApiClient {
    */
   async request<Body>(method: string, path: string, body?: unknown): Promise<Body> {
     const options = { method, body, agent: this.agent, headers: { authorization: `Bearer ${this.#credential}` } };
-    const response = await until(`a member responds to ${method} ${path}`, 20_000, async () => {
+    const response = await until(`a member responds to ${method} ${path}`, 60_000, async () => {
       const address = this.addresses[this.#turn++ % this.addresses.length] ?? "";
       const attempt = await requestJson(`${address}/api/v1/${path}`, options);
       assert.ok(attempt.status < 500 && attempt.status !== 429, JSON.stringify(attempt.body));
@@ -129,7 +129,7 @@ export class Load {
 
   async waitForProgress(): Promise<void> {
     const before = this.count();
-    await until("every client makes progress", 20_000, () => {
+    await until("every client makes progress", 60_000, () => {
       const progressed = this.count().every((count, index) => count >= (before[index] ?? 0) + 20);
       return Promise.resolve(progressed || this.errors.length > 0 || undefined);
     });

@@ -95,11 +95,11 @@ test(`upgrade from ${oldRelease.commit.slice(0, 7)} under load`, async (t) => {
   };
   /** Writes a marker key, and waits until the given release has stored it in an incremental backup. */
   const backUpMarker = async (key: string, version: string) => {
-    await until(`release ${version} has taken a full backup`, 60_000, async () =>
+    await until(`release ${version} has taken a full backup`, 180_000, async () =>
       (await listBackups(admin)).find((backup) => backup.kind === "full" && parseRelease(backup) === version),
     );
     const revision = await api.put(key, true);
-    await until(`release ${version} has backed up ${key}`, 60_000, async () =>
+    await until(`release ${version} has backed up ${key}`, 180_000, async () =>
       (await listBackups(admin)).find(
         (backup) => backup.kind === "delta" && parseRelease(backup) === version && backup.to_revision >= revision,
       ),

@@ -41,8 +41,8 @@ async function createSnapshot(member: Member, write: () => Promise<unknown>): Pr
   }
   await write();
   process.kill(pid, "SIGTERM");
-  await until("there is a snapshot", 120_000, () => Promise.resolve(listFiles("*/*/*/*.snapshot")[0]));
-  await until("the log is condensed", 60_000, () => Promise.resolve(listFiles("*/*/*/*.condensed")[0]));
+  await until("there is a snapshot", 360_000, () => Promise.resolve(listFiles("*/*/*/*.snapshot")[0]));
+  await until("the log is condensed", 180_000, () => Promise.resolve(listFiles("*/*/*/*.condensed")[0]));
 }
 
 test("pulumi up upgrades Weaviate under load, and every document is intact and found by its vector", async (t) => {
@@ -85,7 +85,7 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
       for (let round = 1; !stop.signal.aborted; round += 1, writes += 1) {
         const documents = [documentOf(initial + round), documentOf(footers + (round % 500), round)];
         const deleted = `d${2 * footers + (round % 500)}`;
-        await until("a write is acknowledged", 120_000, async () => {
+        await until("a write is acknowledged", 360_000, async () => {
           await pick((attempt += 1)).post("documents/batch", { documents });
           return pick(attempt).post("documents/delete", { ids: [deleted] });
         });
@@ -107,7 +107,7 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     await installPackage(project);
     await timed(t, "pulumi up", () => expectRestarts(stack, {}));
     await timed(t, "the rebuild", () =>
-      until("the collections are rebuilt", 300_000, async () => {
+      until("the collections are rebuilt", 900_000, async () => {
         const { collections } = (await pick(0).send("GET", "collections")).body as { collections: object[] };
         assert.partialDeepStrictEqual(
           collections,

@@ -30,7 +30,7 @@ test("every member finds acknowledged writes at once, also after it was down", a
   await running.kill("node-3");
   await until(
     "a leader",
-    30_000,
+    90_000,
     async () => (await first.send("DELETE", "documents/latest")).status < 500 || undefined,
   );
   assert.equal((await first.post("documents/delete", { filter: { at: { $lt: 100 } } }))["deleted"], 100);

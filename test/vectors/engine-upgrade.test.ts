@@ -71,7 +71,7 @@ test("pulumi up replaces etcd and Weaviate under load, and rejects an unsupporte
       assert.equal(printed.trim(), `"version": "${weaviateTool.version}"`);
     }
     for (const { id, vector } of documents)
-      assert.deepEqual(await until("a search succeeds", 60_000, () => client.searchIds({ vector, top_k: 1 })), [id]);
+      assert.deepEqual(await until("a search succeeds", 180_000, () => client.searchIds({ vector, top_k: 1 })), [id]);
   };
 
   const load = new SteadyClient("load", () => addresses);

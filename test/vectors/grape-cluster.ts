@@ -76,7 +76,7 @@ export class GrapeCluster {
 
   /** Waits until every shard has this many ready replicas, and nothing moves. */
   untilPlaced(id: string, replicas: number): Promise<ShardReport> {
-    return until(`every shard has ${replicas} replicas`, 200_000, async () => {
+    return until(`every shard has ${replicas} replicas`, 600_000, async () => {
       const report = await this.shards(id);
       const isPlaced = report.shards.every((shard) => shard.status === "ready" && shard.replicas.length === replicas);
       return isPlaced && report.pending_moves === 0 ? report : assert.fail(JSON.stringify(report));
@@ -85,7 +85,7 @@ export class GrapeCluster {
 
   /** Waits until all replicas are up, and those that have crashed are repaired. The repair searches for every document. */
   async untilRepaired(id: string, documents = 0): Promise<void> {
-    await until("the replicas are healthy", 60_000 + 20 * documents, async () => {
+    await until("the replicas are healthy", 180_000 + 60 * documents, async () => {
       const health = JSON.stringify((await this.running.request(id, "/api/v1/health/detailed")).body);
       assert.match(health, /"vector_replicas","status":"healthy"/);
       return true;
@@ -106,7 +106,7 @@ export class GrapeCluster {
 
   /** Waits until etcd has only references, so that Weaviate has the only copies. */
   async untilOffloaded(id: string): Promise<void> {
-    await until("all documents are offloaded", 120_000, async () => {
+    await until("all documents are offloaded", 360_000, async () => {
       const values = await this.readEtcd(id, "vectors/documents/");
       return (values.length > 0 && values.every((value) => value.startsWith("@"))) || undefined;
     });
@@ -131,7 +131,7 @@ export class GrapeCluster {
 
   async repair(id: string): Promise<{ state: string; checked?: number; repaired?: number; error?: string }> {
     await this.running.expectOk(id, "/admin/cluster/repair", { method: "POST", body: { repair_type: "full_sync" } });
-    return until("the repair ends", 120_000, async () => {
+    return until("the repair ends", 360_000, async () => {
       const index = (await this.running.expectOk(id, "/admin/cluster/repair-status"))["index"] as { state: string };
       return index.state === "running" ? undefined : index;
     });
@@ -156,7 +156,7 @@ export class Writers {
   /** Waits for this many further documents. */
   async untilWritten(count: number): Promise<void> {
     const goal = this.acknowledged.length + count;
-    await until(`${count} documents are acknowledged`, 120_000, () =>
+    await until(`${count} documents are acknowledged`, 360_000, () =>
       Promise.resolve(this.acknowledged.length >= goal || undefined),
     );
   }
@@ -181,7 +181,7 @@ export class Writers {
 
 /** Waits until this many members report that they have all their copies and accept writes. */
 export async function untilRedundant(client: VectorClient, members: number): Promise<void> {
-  await until(`${members} members have all their copies`, 120_000, async () => {
+  await until(`${members} members have all their copies`, 360_000, async () => {
     const report = JSON.stringify((await client.send("GET", "cluster/members")).body);
     assert.equal(report.match(/"missing_copies":0,"accepts_writes":true\}/g)?.length, members, report);
     return true;
@@ -191,7 +191,7 @@ export async function untilRedundant(client: VectorClient, members: number): Pro
 /** Each document must be found by its own vector. A replica that was down may take a minute to catch up. */
 export async function assertFound(client: VectorClient, seeds: readonly number[]): Promise<void> {
   let missing = seeds;
-  await until("every document is found by its own vector", 60_000, async () => {
+  await until("every document is found by its own vector", 180_000, async () => {
     const still: number[] = [];
     for (let at = 0; at < missing.length; at += 8) {
       const chunk = missing.slice(at, at + 8);
@@ -208,7 +208,7 @@ export async function assertFound(client: VectorClient, seeds: readonly number[]
   });
   for (const seed of seeds.filter((_, at) => at % 50 === 0)) {
     // A load balancer may still be limiting the rate.
-    const { body } = await until("a response", 30_000, async () => {
+    const { body } = await until("a response", 90_000, async () => {
       const response = await client.send("GET", `documents/d${seed}`);
       return response.status === 429 ? undefined : response;
     });

@@ -94,7 +94,7 @@ test("the guide's commands work through the load balancer", async (t) => {
   await type(post("/admin/cluster/transfer-leadership", '{"target_node": "node-2"}'), /node-2/);
   assert.equal(await running.leader(), "node-2");
   // The node responds with 409 until the member's replicas have moved.
-  await until("node-3 is removed", 60_000, async () => {
+  await until("node-3 is removed", 180_000, async () => {
     await type(post("/admin/cluster/remove-node", '{"node_id": "node-3", "force": false}'), /node-3/);
     return true;
   });

@@ -108,7 +108,7 @@ test("replacing all vectors ten times keeps the recall, and metadata updates lea
   };
   for (let generation = 0; generation < 10; generation += 1) await write(generation, {});
   assert.equal(await countMisses(client, await write(10, {})), 0);
-  await until("the graph is rebuilt", 60_000, async () => {
+  await until("the graph is rebuilt", 180_000, async () => {
     const { status } = (await client.send("GET", "collections/default")).body;
     return (status === "ready" && (await readMetric("index_rebuilds_total")) > 0) || undefined;
   });

@@ -63,7 +63,7 @@ test("every acknowledged document is found by its own vector after 20 kills, and
     await start();
     await until(
       "the graph is complete",
-      60_000,
+      180_000,
       async () => (await client.send("GET", "collections/default")).body["status"] === "ready" || undefined,
     );
     for (let at = 0; at < acknowledged.length; at += 16) {

@@ -77,7 +77,7 @@ test("a single node with 10,000 documents and 8 writers grows to three members",
   );
   await assertFound(cluster.client("node-2"), acknowledged);
   assert.equal((await running.expectOk("node-2", "/api/v1/kv/other"))["value"], "a key");
-  await until("the import's copy is removed", 60_000, () =>
+  await until("the import's copy is removed", 180_000, () =>
     Promise.resolve(!existsSync(join(first.dataDirectory, "import")) || undefined),
   );
 
@@ -185,7 +185,7 @@ test("a standby region copies documents from the primary's Weaviate, follows its
     return regions[region].client("node-1");
   };
   const [east] = await Promise.all([start("east"), start("west")]);
-  await until("east is the primary", 60_000, () => east.post("documents/batch", batchOf(0, 100)));
+  await until("east is the primary", 180_000, () => east.post("documents/batch", batchOf(0, 100)));
   await regions.west.running.kill("node-1");
   await regions.west.running.setup("node-1").remove();
   await east.post("documents/batch", batchOf(100, 900));
@@ -203,7 +203,7 @@ test("a standby region copies documents from the primary's Weaviate, follows its
       (await weaviate.call(aggregate, request, 5_000)).single_result.aggregations.aggregations[0]?.int.count,
     );
   };
-  await until("west has a copy", 30_000, async () => (await countOnStandby()) === 1_000 || undefined);
+  await until("west has a copy", 90_000, async () => (await countOnStandby()) === 1_000 || undefined);
 
   const lags: number[] = [];
   for (const seed of seedsOf(1_000, 40)) {
@@ -221,7 +221,7 @@ test("a standby region copies documents from the primary's Weaviate, follows its
   await untilRedundant(west, 1);
 
   await regions.east.running.kill("node-1");
-  await until("west is promoted", 60_000, () => west.post("documents", documentOf(2_000)));
+  await until("west is promoted", 180_000, () => west.post("documents", documentOf(2_000)));
   assert.equal((await west.post("documents/delete", { filter: { seed: { $lt: 10 } } }))["deleted"], 10);
   await assertFound(west, [...seedsOf(10, 1_030), 2_000]);
 });

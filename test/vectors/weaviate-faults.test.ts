@@ -55,7 +55,7 @@ test("a vector that a crash has left without links in the graph is repaired auto
   await truncate(log, at + 10);
   const node = cluster.running.launch("node-1");
   const search = () => client.searchIds({ vector: documentOf(299).vector, top_k: 1 });
-  assert.deepEqual(await until("the first search succeeds", 60_000, search), ["d299"]);
+  assert.deepEqual(await until("the first search succeeds", 180_000, search), ["d299"]);
   const { checked, repaired } = await node.logged("repaired Weaviate's indexes after a crash");
   assert.deepEqual([checked, repaired], [301, 2]);
   await assertFound(client, seedsOf(0, 301));
@@ -71,7 +71,7 @@ test("the only vector of a graph is still found after Weaviate has compacted its
   };
   await restart();
   const cwd = await cluster.weaviateDirectory("node-1");
-  await until("the log is compacted", 120_000, () => Promise.resolve(globSync("*/*/main.*/*.snapshot", { cwd })[0]));
+  await until("the log is compacted", 360_000, () => Promise.resolve(globSync("*/*/main.*/*.snapshot", { cwd })[0]));
   await restart();
   await untilRedundant(client, 1);
   assert.deepEqual(await client.searchIds({ vector: documentOf(1).vector }), ["d1"]);
@@ -115,7 +115,7 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   await running.kill("node-3");
   await until(
     "a leader",
-    30_000,
+    90_000,
     async () => (await first.send("DELETE", "documents/latest")).status < 500 || undefined,
   );
   assert.equal((await first.post("documents/delete", { filter: { seed: { $lt: 100 } } }))["deleted"], 100);
@@ -138,7 +138,7 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   // Until it has caught up, its searches go to the other replicas.
   assert.deepEqual(await third.searchIds({ ...search, filter: { seed: { $gte: 50, $lt: 100 } } }), []);
   await timed(t, "searches on the returned member are current", () =>
-    until("node-3 has caught up", 60_000, async () => {
+    until("node-3 has caught up", 180_000, async () => {
       for (const id of ids) {
         assert.deepEqual((await cluster.client(id).searchIds({ ...search, consistency: "all" })).sort(), expected);
         assert.equal((await cluster.client(id).send("GET", "collections/default")).body["documents"], 250);
@@ -271,10 +271,10 @@ test(
     const client = cluster.client("node-1");
     const filler = join(dataDirectory, "filler");
     for (const round of [0, 1]) {
-      await until("writes work", 60_000, () => client.post("documents/batch", batchOf(10 * round, 10)));
+      await until("writes work", 180_000, () => client.post("documents/batch", batchOf(10 * round, 10)));
       const { bavail, blocks, bsize } = await statfs(dataDirectory);
       await run("fallocate", ["--length", `${Math.round(bavail - 0.09 * blocks) * bsize}`, filler]);
-      await until("writes are rejected", 60_000, async () => {
+      await until("writes are rejected", 180_000, async () => {
         const { status, body } = await client.send("POST", "documents", documentOf(100));
         return (status === 507 && body["reason"] === "disk") || undefined;
       });

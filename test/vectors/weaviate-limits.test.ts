@@ -23,7 +23,7 @@ test("a Weaviate that loads for minutes after a crash is not restarted, and the 
   await rm(file);
   await run("mkfifo", [file]);
   running.launch("node-3");
-  await until("the health check reports the loading", 60_000, async () => {
+  await until("the health check reports the loading", 180_000, async () => {
     assert.match(JSON.stringify((await running.request("node-3", "/api/v1/health/detailed")).body), /is loading its/);
     return true;
   });

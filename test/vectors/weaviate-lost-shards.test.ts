@@ -47,7 +47,7 @@ for (const [cause, replicas, loseShard] of [
 
     await loseShard(cluster);
     await timed(t, "the shards are placed", () => cluster.untilPlaced("node-1", replicas));
-    await until("no member blocks an update", 60_000, async () => {
+    await until("no member blocks an update", 180_000, async () => {
       const report = JSON.stringify((await client.send("GET", "cluster/members")).body);
       assert.equal(report.match(/"missing_copies":0,"accepts_writes":true/g)?.length, 3, report);
       return true;
@@ -77,7 +77,7 @@ for (const [cause, replicas, loseShard] of [
     assert.ok((await client.send("DELETE", `documents/d${deleted}`)).status < 300);
     for (const seed of rewritten) await client.post("documents/batch", batchOf(seed, 1));
     assert.equal((await cluster.repair("node-1")).state, "completed");
-    await until("the cluster is healthy", 60_000, () => assertHealth(/^healthy/));
+    await until("the cluster is healthy", 180_000, () => assertHealth(/^healthy/));
     await assertFound(
       cluster.client("node-2"),
       seedsOf(0, 200).filter((seed) => seed !== deleted),

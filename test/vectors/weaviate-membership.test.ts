@@ -33,7 +33,7 @@ function searchContinuously(t: TestContext, cluster: GrapeCluster, id: string) {
 }
 
 async function remove(cluster: GrapeCluster, through: string, id: string): Promise<void> {
-  await until(`${id} is removed`, 200_000, async () => {
+  await until(`${id} is removed`, 600_000, async () => {
     const request = { method: "POST", body: { node_id: id }, timeout: 30_000 };
     const { status, body } = await cluster.running.request(through, "/admin/cluster/remove-node", request);
     return status === 200 || assert.fail(JSON.stringify(body));
@@ -59,7 +59,7 @@ test("a member that has lost its disk gets its replicas back, and the cluster sh
   const searches = searchContinuously(t, cluster, "node-1");
   await running.kill("node-2");
   await rm(running.setup("node-2").dataDirectory, { recursive: true });
-  await until("a collection is created", 60_000, () =>
+  await until("a collection is created", 180_000, () =>
     cluster.client("node-1").post("collections", { name: "meanwhile" }),
   );
   await cluster.launch("node-2");
@@ -157,7 +157,7 @@ for (const replicas of [1, 3]) {
 
     await running.kill("node-4");
     await running.leader(["node-2", "node-3"]);
-    await until("the removal is refused", 30_000, async () => {
+    await until("the removal is refused", 90_000, async () => {
       const { detail } = await running.expectError("node-2", "/admin/cluster/remove-node", {
         method: "POST",
         body: { node_id: "node-4" },

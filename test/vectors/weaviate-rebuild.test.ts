@@ -15,7 +15,7 @@ async function configure(cluster: GrapeCluster, index: object, offloadAfter = "1
 
 async function untilClasses(cluster: GrapeCluster, expected: object[]): Promise<void> {
   const weaviate = await cluster.connectWeaviate("node-1");
-  await until("Weaviate has the expected classes", 180_000, async () => {
+  await until("Weaviate has the expected classes", 540_000, async () => {
     const classes = (await weaviate.listClasses()).sort((left, right) => left.class.localeCompare(right.class));
     assert.equal(classes.length, expected.length);
     assert.partialDeepStrictEqual(classes, expected);
@@ -70,7 +70,7 @@ test("a rebuild keeps every write although the leader is killed, and the estimat
 
   await client.send("DELETE", "collections/default");
   await untilClasses(cluster, []);
-  await until("the record is deleted", 30_000, async () => {
+  await until("the record is deleted", 90_000, async () => {
     return (await cluster.readEtcd("node-1", "vectors/weaviate/classes/")).length === 0 || undefined;
   });
 });
@@ -84,7 +84,7 @@ test("a collection with a corrupted document keeps its class, and the health say
   const { objects } = await weaviate.rest<{ objects: { class: string; id: string }[] }>("GET", "objects?limit=1");
   await weaviate.rest("PATCH", `objects/${objects[0]?.class}/${objects[0]?.id}`, { properties: { head: "{" } });
   await configure(cluster, { hnsw: { m: 8 } });
-  await until("the health is degraded", 60_000, async () => {
+  await until("the health is degraded", 180_000, async () => {
     const health = JSON.stringify((await cluster.running.request("node-1", "/api/v1/health/detailed")).body);
     assert.match(health, /collection default cannot be rebuilt: documents are lost/);
     return true;

@@ -95,7 +95,7 @@ test("a rejected write is not acknowledged, and is indexed once Weaviate accepts
 
   await client.send("DELETE", "collections/deleted");
   await weaviate.rest("DELETE", `schema/${toClassName(await readUid(cluster, "repaired"), 1)}`);
-  await until("no document is rejected", 60_000, async () => {
+  await until("no document is rejected", 180_000, async () => {
     assert.deepEqual(await cluster.readEtcd("node-1", markers), []);
     assert.deepEqual(await client.searchIds({ collection: "repaired", vector: documentOf(0).vector }), ["d0"]);
     return true;

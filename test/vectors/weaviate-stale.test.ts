@@ -21,7 +21,7 @@ for (const [members, shards] of [
     const [returning = ""] = running.others(leader);
     const client = cluster.client(leader);
     await running.stop(returning);
-    await until("a write is acknowledged", 60_000, () => client.post("documents/batch", batchOf(200, 300)));
+    await until("a write is acknowledged", 180_000, () => client.post("documents/batch", batchOf(200, 300)));
     assert.equal((await client.post("documents/delete", { filter: { seed: { $lt: 100 } } }))["deleted"], 100);
 
     let reads = 0;

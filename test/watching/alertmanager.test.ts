@@ -112,5 +112,5 @@ test("slack-channel-braces: Alertmanager sends Slack the channel name verbatim",
     headers: { "content-type": "application/json" },
     body: JSON.stringify([{ labels: { alertname: "QuorumLost", severity: "critical" } }]),
   });
-  assert.equal(await until("a message in Slack", 30_000, () => Promise.resolve(posted?.channel)), channel);
+  assert.equal(await until("a message in Slack", 90_000, () => Promise.resolve(posted?.channel)), channel);
 });

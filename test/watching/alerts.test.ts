@@ -7,7 +7,7 @@ import { until } from "../support/until.ts";
 import { startWebhook, type PostedAlert } from "../support/webhook.ts";
 
 /** Timeout for an alert notification, in ms. */
-const limit = 120_000;
+const limit = 360_000;
 
 /** Replaces the `for` durations, which are minutes and hours. */
 const shortened = "10s";

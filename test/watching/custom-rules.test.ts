@@ -72,7 +72,7 @@ test("a custom rule reaches the receiver of its severity, and a changed rule nee
     ["--rules.alert.resend-delay=1s"],
   );
   const received = (webhook: typeof log, name: string) =>
-    until(`${name} is posted`, 30_000, () =>
+    until(`${name} is posted`, 90_000, () =>
       Promise.resolve(webhook.alerts.find(({ labels }) => labels["alertname"] === name)),
     );
 

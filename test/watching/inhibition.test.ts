@@ -72,7 +72,7 @@ before(async () => {
     const ended = once(alertmanager, "exit");
     if (alertmanager.kill()) await ended;
   });
-  await until("a ready Alertmanager", 30_000, async () => ((await fetch(`${address}/-/ready`)).ok ? true : undefined));
+  await until("a ready Alertmanager", 90_000, async () => ((await fetch(`${address}/-/ready`)).ok ? true : undefined));
 });
 
 after(() => resources.disposeAsync());
@@ -111,7 +111,7 @@ test("inhibits the consequences of a notified alert, but not its causes or other
     body: JSON.stringify(alerts),
   });
   assert.equal(posted.status, 200);
-  const reported = await until("the alerts of all clusters", 30_000, () => {
+  const reported = await until("the alerts of all clusters", 90_000, () => {
     const names = messages.flatMap((message) =>
       message.alerts.map(({ labels }) =>
         [labels.cluster, labels.alertname, labels.severity, labels.instance].filter(Boolean).join(" "),

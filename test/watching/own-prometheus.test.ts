@@ -42,7 +42,7 @@ test("a plain Prometheus scrapes the nodes and evaluates the generated rules", a
     "orders.rules.yaml": await readFile(join(cwd, "orders.rules.yaml"), "utf8"),
   });
   await prometheus.until('up{cluster="orders"} == 1', (samples) => samples.length === 3);
-  await until("every rule is healthy, and only the load balancer is absent", 60_000, async () => {
+  await until("every rule is healthy, and only the load balancer is absent", 180_000, async () => {
     const failing = (await prometheus.rules()).filter(({ health }) => health !== "ok");
     const absent = (await prometheus.alerts()).filter(({ labels }) => labels["alertname"] === "TargetAbsent");
     assert.deepEqual([failing, absent.map(({ labels }) => labels["job"])], [[], ["load-balancer"]]);

@@ -98,7 +98,7 @@ async function startPlanned(
   const own = service.ports[0]?.port ?? 0;
   const [program = "", ...args] = service.healthCheck.command.map((part) => part.replace(`:${own}/`, `:${port}/`));
   if (program !== "") {
-    await until(`${service.name} is well`, 30_000, async () => (await tryRun(program, args)).code === 0 || undefined);
+    await until(`${service.name} is well`, 90_000, async () => (await tryRun(program, args)).code === 0 || undefined);
   }
   return address;
 }

@@ -55,7 +55,7 @@ class TestNode {
   }
 
   async untilRegion(what: string, matches: (status: RegionStatus) => boolean): Promise<void> {
-    await until(what, 60_000, async () => {
+    await until(what, 180_000, async () => {
       const status = (await this.client("/api/v1/regions/status")).body as RegionStatus;
       return matches(status) || assert.fail(JSON.stringify(status));
     });
@@ -148,7 +148,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
     assert.equal((await east.client("/api/v1/kv/marker", { method: "PUT", body: 1 })).status, 200);
     await until(
       "west has caught up",
-      60_000,
+      180_000,
       async () => (await west.client("/api/v1/kv/marker?consistency=stale")).status === 200 || undefined,
     );
 

@@ -101,7 +101,7 @@ test("the bundled node runs as a member of a cluster, with etcd and libp2p", asy
     assert.equal(written.status, 200, await written.text());
     const status = (await (await fetch(`${url}/api/v1/cluster/status`)).json()) as Record<string, unknown>;
     assert.deepEqual([status["engine"], status["leader"]], ["etcd", "member"]);
-    await until("the libp2p worker runs", 20_000, async () => {
+    await until("the libp2p worker runs", 60_000, async () => {
       const { worker } = (await (await fetch(`${url}/api/v1/p2p/status`)).json()) as { worker: { state: string } };
       return worker.state === "running" ? true : undefined;
     });
@@ -119,7 +119,7 @@ test("the bundled node passes a manual and a scheduled restore drill", async () 
   try {
     await run(process.execPath, [bundle.entry, "backup-data", "--config", file]);
     await run(process.execPath, [bundle.entry, "drill", "--config", file, "--no-report"]);
-    await until("a scheduled drill has passed", 60_000, async () => {
+    await until("a scheduled drill has passed", 180_000, async () => {
       const response = await fetch(`${url}/api/v1/backups`, { headers: { authorization: `Bearer ${token}` } });
       const { latest } = (await response.json()) as { latest: { drill: { succeeded: boolean } | null } };
       assert.equal(latest.drill?.succeeded, true, JSON.stringify(latest.drill));

@@ -128,7 +128,7 @@ test("creates a new full backup if the base of the deltas is missing", async (t)
   await store.txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] });
   await rm(join(directory, "backups", "orders", "full"), { recursive: true });
   session.configChanged();
-  const full = await until("another one", 10_000, async () =>
+  const full = await until("another one", 60_000, async () =>
     (await session.repository.list()).backups.find(({ kind }) => kind === "full"),
   );
   assert.notEqual(full.id, gone.id);

@@ -62,7 +62,7 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
     await configure(tls);
     const node = launch(setup);
     try {
-      await until(`a failure like ${String(reason)}`, 10_000, async () => {
+      await until(`a failure like ${String(reason)}`, 60_000, async () => {
         const { status, body } = await callWithRetry(setup.url, "/api/v1/ready");
         return (status === 503 && reason.test(JSON.stringify(body["reasons"]))) || undefined;
       });

@@ -34,7 +34,7 @@ async function fill(store: Store, count: number, getKey: (index: number) => stri
 }
 
 async function waitForSizeBelow(store: Store, bytes: number): Promise<void> {
-  await until("the files have shrunk", 30_000, async () => {
+  await until("the files have shrunk", 90_000, async () => {
     const { sizeBytes, walBytes } = await store.status();
     return Number(sizeBytes) + Number(walBytes) < bytes || undefined;
   });

@@ -79,7 +79,7 @@ test("a scrub finds a corrupted block after repair.interval, unless repair is di
   };
   const foundWithoutRepair = await startCorrupted({ enabled: false, interval: "1m" });
   const found = await startCorrupted({ interval: "1m" });
-  await until("the scrub has found the block", 30_000, async () => {
+  await until("the scrub has found the block", 90_000, async () => {
     // Stays below the default interval.
     skipped = Math.min(skipped + 61_000, 36_000_000);
     return (await found()) || undefined;

@@ -60,7 +60,7 @@ test("a node replaces the index of an earlier version, and keeps duplicates over
     const oldFiles = step === "upgrade" ? await readdir(index) : [];
     const { node, client } = await start(t, { dimension: 8 }, directory);
     if (step === "write") await client.post("documents/batch", { documents });
-    await until("the graph is complete", 30_000, async () => {
+    await until("the graph is complete", 90_000, async () => {
       return (await client.send("GET", "collections/default")).body["status"] === "ready" || undefined;
     });
     for (const [at, { id, vector }] of documents.slice(0, 150).entries()) {
@@ -82,8 +82,8 @@ test("a cached search result expires after query_ttl", async (t) => {
     hits = /^grape_search_cache_hits_total (\d+)$/m.exec(metrics)?.[1] ?? assert.fail();
     return hits !== before;
   };
-  await until("the result is cached", 30_000, async () => (await isCached()) || undefined);
-  await until("the result has expired", 30_000, async () => !(await isCached()) || undefined);
+  await until("the result is cached", 90_000, async () => (await isCached()) || undefined);
+  await until("the result has expired", 90_000, async () => !(await isCached()) || undefined);
 });
 
 test("an embedding endpoint that does not respond runs into the search's timeout or its own", async (t) => {

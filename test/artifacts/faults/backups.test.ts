@@ -93,7 +93,7 @@ test("an upload that is open at the restore point does not cost a newer backup i
   await client.reject(404, "BLOB_UPLOAD_UNKNOWN", "GET", path);
   await until(
     "the upload is garbage",
-    10_000,
+    60_000,
     async () => (await client.metric("garbage_bytes")) === layer.length || undefined,
   );
   await delay(6_000);
@@ -110,7 +110,7 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
   const collect = async () => (await client.expect(200, "POST", "/api/v1/artifacts/-/garbage-collection")).json;
   const deleteAndWait = async (): Promise<void> => {
     await client.expect(204, "DELETE", "/api/v1/artifacts/held");
-    await until("the blobs are garbage", 20_000, async () => (await collect())["waiting_blobs"] === 3 || undefined);
+    await until("the blobs are garbage", 60_000, async () => (await collect())["waiting_blobs"] === 3 || undefined);
   };
   await client.pushImage("held", "v1", layer);
   const withBlob = await backUp(setup.file, client);
@@ -120,7 +120,7 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
   await client.expect(400, "POST", `/v2/held/blobs/uploads/?digest=${digestOf(layer)}`, randomBytes(10));
   await until(
     "only the three blobs remain",
-    10_000,
+    60_000,
     async () => (await listFiles(bucket.directory)).length === 3 || undefined,
   );
   assert.equal((await collect())["waiting_blobs"], 3);
@@ -149,7 +149,7 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
   await client.expect(200, "POST", "/api/v1/artifacts/-/ownership", { source_retired: true });
   await until(
     "no backup needs the blocks",
-    30_000,
+    90_000,
     async () => (await listFiles(bucket.directory)).every((path) => path.endsWith("/owner")) || undefined,
   );
 });

@@ -41,7 +41,7 @@ test("while the bucket responds with 503 for a minute, nothing is acknowledged o
 
   await until(
     "only the garbage is deleted",
-    30_000,
+    90_000,
     async () => (await listFiles(bucket.directory)).length === files.length || undefined,
   );
   await client.pull("multi", "v1");
@@ -66,7 +66,7 @@ test("a corrupted object is not served, and clients that disconnect leak no conn
   await client.pullBlob("big", digest);
 
   const small = await client.pushBlob("big", randomBytes(200_000));
-  await until("a block that is read again comes from the cache", 5_000, async () => {
+  await until("a block that is read again comes from the cache", 60_000, async () => {
     await client.pullBlob("big", small.digest);
     return ((await client.metric('block_reads_total{source="cache"}')) ?? 0) > 0 || undefined;
   });

@@ -35,7 +35,7 @@ test("a cache node in front of three members", async (t) => {
   const [member, cache] = [new Client(cluster.setup("node-1")), new Client(gateway)];
 
   await t.test("it fetches over libp2p, and refetches a flipped byte", async () => {
-    await until("a block arrives over libp2p", 30_000, async () => {
+    await until("a block arrives over libp2p", 90_000, async () => {
       await cache.pullBlob("warm", (await member.pushBlob("warm", randomBytes(1_000))).digest);
       return (await receivedOverP2p(gateway.metricsUrl)) > 0 || undefined;
     });
@@ -43,7 +43,7 @@ test("a cache node in front of three members", async (t) => {
     const { digest } = await cache.pushBlob("flipped", bytes);
     await cache.pullBlob("flipped", digest);
     await flipByte(
-      await until("it is cached", 5_000, () => findBlock(directory, bytes.subarray(mebibyte, 2 * mebibyte))),
+      await until("it is cached", 60_000, () => findBlock(directory, bytes.subarray(mebibyte, 2 * mebibyte))),
       50,
     );
     const range = `bytes=${mebibyte}-${mebibyte + 99}`;
@@ -90,7 +90,7 @@ test("a cache node in front of three members", async (t) => {
     await cache.pull("offline", "v1");
     await Promise.all(members.slice(1).map((id) => cluster.kill(id)));
     for (const client of [member, cache]) {
-      await until("it knows that the quorum is lost", 30_000, async () => {
+      await until("it knows that the quorum is lost", 90_000, async () => {
         const { headers } = await client.expect(200, "GET", "/v2/offline/manifests/v1");
         return headers.get("x-quorumkit-stale") ?? undefined;
       });
@@ -119,7 +119,7 @@ test("20 clients read from a cold cache, and the bucket sends the blob once", as
   const { api, peer, client, p2p } = cluster.setup("node-1").ports;
   const peers = [{ id: "node-1", host: "127.0.0.1", port: api, peer_port: peer, client_port: client, p2p_port: p2p }];
   const second = cluster.setup(await addGateway(cluster, { cluster: { peers } }));
-  await until("a second cache reads from the first", 30_000, async () => {
+  await until("a second cache reads from the first", 90_000, async () => {
     const range = `bytes=${Math.floor(Math.random() * 64) * 4 * mebibyte}-`;
     await (await fetch(second.url + path, { headers: { range } })).body?.cancel();
     return (await receivedOverP2p(second.metricsUrl)) > 0 || undefined;

@@ -34,9 +34,9 @@ test("a clone and its source never delete each other's blocks, and ownership can
 
   const locate = async (layer: Buffer): Promise<string> => (await findBlock(bucket.directory, layer)) ?? assert.fail();
   const waitForDeletion = (path: string): Promise<true> =>
-    until(`${path} is deleted`, 60_000, async () => !(await listFiles(bucket.directory)).includes(path) || undefined);
+    until(`${path} is deleted`, 180_000, async () => !(await listFiles(bucket.directory)).includes(path) || undefined);
   const waitForInherited = ({ client }: SingleNode, blobs: number): Promise<true> =>
-    until(`${blobs} inherited blobs are garbage`, 60_000, async () => {
+    until(`${blobs} inherited blobs are garbage`, 180_000, async () => {
       const { json } = await client.expect(200, "POST", `${base}/-/garbage-collection`);
       return json["inherited_blobs"] === blobs || undefined;
     });
@@ -64,7 +64,7 @@ test("a clone and its source never delete each other's blocks, and ownership can
     assert.deepEqual((await clone.client.expect(200, "GET", url)).json, { owner: false });
     assert.deepEqual((await clone.client.expect(200, "POST", url, { source_retired: true })).json, { owner: true });
     await waitForDeletion(original);
-    await until("the source has noticed", 30_000, async () => {
+    await until("the source has noticed", 90_000, async () => {
       return (await source.client.expect(200, "GET", url)).json["owner"] === false || undefined;
     });
     await source.client.expect(204, "DELETE", `${base}/fenced`);

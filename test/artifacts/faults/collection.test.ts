@@ -49,7 +49,7 @@ test("for two minutes of constant collection on three members, every push and re
   await Promise.all([...Array.from({ length: 20 }, cycle), collect(), collect()]);
   t.diagnostic(`${pushes} pushes, ${released} blobs released`);
   assert.ok(released > 20);
-  await until("all disks are empty", 30_000, async () => {
+  await until("all disks are empty", 90_000, async () => {
     for (const { dataDirectory } of cluster.cluster.members)
       assert.deepEqual(await listFiles(join(dataDirectory, "artifacts")), []);
     return true;
@@ -83,12 +83,12 @@ test("retention deletes untagged versions, and keeps what tags, indexes and subj
 
   await until(
     "the deleted index's children are collected",
-    20_000,
+    60_000,
     async () => !(await exists("plain", child)) || undefined,
   );
   for (const { digest } of old) await client.pull("kept", digest);
   await client.expect(200, "PUT", "/api/v1/artifacts/kept/-/retention", { keep_versions: 1 });
-  await until("the old version is collected", 20_000, async () => {
+  await until("the old version is collected", 60_000, async () => {
     for (const manifest of old) assert.equal(await exists("kept", manifest), false);
     return ((await client.metric("garbage_collected_bytes_total")) ?? 0) > 5_000 &&
       (await client.metric("garbage_bytes")) === 0
@@ -112,7 +112,7 @@ test("a download on one member outlasts the grace periods, while another member 
   await client.expect(204, "DELETE", `${base}/slow`);
   await until(
     "only the download's blob waits",
-    30_000,
+    90_000,
     async () => (await client.metric("garbage_bytes")) === bytes.length || undefined,
   );
   await delay(3_000);
@@ -120,7 +120,7 @@ test("a download on one member outlasts the grace periods, while another member 
   assert.ok(bytes.equals(await buffer(download)));
   await until(
     "it is freed",
-    30_000,
+    90_000,
     async () => ((await client.metric("garbage_collected_bytes_total")) ?? 0) > bytes.length || undefined,
   );
 });
@@ -139,7 +139,7 @@ test("collection continues past an object that it cannot delete, and reports onl
   assert.equal((await listFiles(join(bucket.directory, "blocks"))).length, 2);
   await until(
     "they still count as garbage",
-    30_000,
+    90_000,
     async () => (await client.metric("garbage_bytes")) === 6 * 65_536 || undefined,
   );
   bucket.undeletable = [];

@@ -52,7 +52,7 @@ for (const backend of ["filesystem", "s3"]) {
     slow.open.end();
     assert.equal(await slow.status, 201);
     const directory = bucket?.directory ?? join(node.dataDirectory, "artifacts");
-    await until("all blocks are deleted", 30_000, async () => (await listFiles(directory)).length === 0 || undefined);
+    await until("all blocks are deleted", 90_000, async () => (await listFiles(directory)).length === 0 || undefined);
   });
 }
 

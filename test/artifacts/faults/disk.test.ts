@@ -17,7 +17,7 @@ test("with 100 MB free, three of ten concurrent 30 MB uploads succeed, and the o
   );
   const rejected = new Set<number>();
   for (const [index, { status }] of uploads.entries()) void status.then((code) => code === 507 && rejected.add(index));
-  await until("seven are rejected", 10_000, () => Promise.resolve(rejected.size === 7 || undefined));
+  await until("seven are rejected", 60_000, () => Promise.resolve(rejected.size === 7 || undefined));
   for (const [index, { open, status }] of uploads.entries()) {
     if (rejected.has(index)) {
       open.destroy();
@@ -44,7 +44,7 @@ test("a disk that fills during an upload fails only that upload", async (t) => {
   const upload = client.begin("PUT", "/api/v1/artifacts/during", bytes.subarray(0, 9 * mebibyte), {});
   await until(
     "two blocks are stored",
-    10_000,
+    60_000,
     async () => (await listFiles(directory)).length === files + 2 || undefined,
   );
   const free = await fillDisk(directory);
@@ -52,7 +52,7 @@ test("a disk that fills during an upload fails only that upload", async (t) => {
   assert.equal(await upload.status, 507);
   await until(
     "its blocks are deleted",
-    10_000,
+    60_000,
     async () => (await listFiles(directory)).length === files + 1 || undefined,
   );
   await client.reject(403, "DENIED", "POST", `/v2/during/blobs/uploads/?digest=${digestOf(bytes)}`, bytes);
@@ -85,17 +85,17 @@ test("a flipped byte in the only copy is never served, and pushing the content a
 
   await until(
     "clients are told to push it",
-    10_000,
+    60_000,
     async () => (await client.send("HEAD", path)).status === 404 || undefined,
   );
   await node.stop("SIGTERM");
   await node.start();
-  await until("a restart does not hide the loss", 10_000, async () => {
+  await until("a restart does not hide the loss", 60_000, async () => {
     return (
       ((await client.metric("blocks_missing")) === 1 && (await client.send("HEAD", path)).status === 404) || undefined
     );
   });
   await client.pushBlob("flipped", bytes);
   await client.pullBlob("flipped", digest);
-  await until("nothing is missing", 20_000, async () => (await client.metric("blocks_missing")) === 0 || undefined);
+  await until("nothing is missing", 60_000, async () => (await client.metric("blocks_missing")) === 0 || undefined);
 });

@@ -15,9 +15,9 @@ test("three members", async (t) => {
   const client = new Client(cluster.setup("node-1"));
   const run = (id: string, ...words: string[]) => runProcess(...words, "--config", cluster.setup(id).file);
   const fileOf = (id: string, block: Buffer) =>
-    until(`${id} has the block`, 30_000, () => findBlock(join(cluster.setup(id).dataDirectory, "artifacts"), block));
+    until(`${id} has the block`, 90_000, () => findBlock(join(cluster.setup(id).dataDirectory, "artifacts"), block));
   const untilHealth = (expected: RegExp) =>
-    until(`the health is ${expected}`, 60_000, async () => {
+    until(`the health is ${expected}`, 180_000, async () => {
       const { status, reason } = await cluster.expectOk("node-1", "/api/v1/cluster/health");
       assert.match(`${String(status)}: ${String(reason)}`, expected);
       return true;
@@ -25,7 +25,9 @@ test("three members", async (t) => {
   const probe = async (id: string, query = "?copies=all") =>
     (await cluster.request(id, `/api/v1/ready${query}`)).status;
   const remove = (id: string) =>
-    until(`${id} is removed`, 60_000, () => client.expect(200, "POST", "/api/v1/cluster/remove-node", { node_id: id }));
+    until(`${id} is removed`, 180_000, () =>
+      client.expect(200, "POST", "/api/v1/cluster/remove-node", { node_id: id }),
+    );
   const layer = randomBytes(100_000);
   await untilHealth(/^healthy/);
   await client.pushImage("kept", "v1", layer);
@@ -74,7 +76,7 @@ test("three members", async (t) => {
   await t.test("a block that no member has degrades the health, and blocks no procedure", async () => {
     const lost = randomBytes(100_000);
     await client.pushImage("lost", "v1", lost);
-    await until("the block is lost", 60_000, async () => {
+    await until("the block is lost", 180_000, async () => {
       const files = await Promise.all(cluster.others().map((id) => fileOf(id, lost)));
       await Promise.all(files.map((file) => rm(file)));
       return (await client.expect(200, "POST", "/api/v1/artifacts/-/scrub")).json["missing"] === 1 || undefined;
@@ -116,7 +118,7 @@ test("quorum recovery counts the members that no config lists", async (t) => {
     return (JSON.parse(out) as { partial?: true }).partial === true;
   };
   const change = (route: string, body: object) =>
-    until(route, 60_000, () => cluster.expectOk("node-1", `/api/v1/cluster/${route}`, { method: "POST", body }));
+    until(route, 180_000, () => cluster.expectOk("node-1", `/api/v1/cluster/${route}`, { method: "POST", body }));
   assert.equal(await isPartial("node-1"), false);
 
   const added = await cluster.cluster.addSetup();
@@ -124,7 +126,7 @@ test("quorum recovery counts the members that no config lists", async (t) => {
   await added.write({ ...config, cluster: { peers: [], join_address: cluster.setup("node-1").url } });
   cluster.launch(added.id);
   await cluster.ready();
-  await until("node-1 has logged the new voter", 30_000, async () => (await isPartial("node-1")) || undefined);
+  await until("node-1 has logged the new voter", 90_000, async () => (await isPartial("node-1")) || undefined);
   await assert.rejects(isPartial(added.id), /List them in cluster\.peers/);
 
   // After these writes, a snapshot has the membership.

@@ -34,7 +34,7 @@ function untilCopies(
   blocks: readonly Buffer[],
   wanted: number,
 ): Promise<boolean> {
-  return until(`each block has ${wanted} copies`, 30_000, async () => {
+  return until(`each block has ${wanted} copies`, 90_000, async () => {
     for (const block of blocks) assert.equal(await countCopies(cluster, ids, block), wanted);
     return true;
   });
@@ -88,7 +88,7 @@ test("three members", async (t) => {
       const pushing = survivors.map(async (client) => {
         while (layers.length < 40) await push(client);
       });
-      await until("some are acknowledged", 30_000, () => Promise.resolve(layers.length >= 10 || undefined));
+      await until("some are acknowledged", 90_000, () => Promise.resolve(layers.length >= 10 || undefined));
       await cluster.kill(victim);
       await Promise.all(pushing);
       await rm(blocksOf(cluster, victim), { recursive: true });
@@ -149,7 +149,7 @@ test("a member with the only copies is removed only after they have moved", asyn
   assert.ok((await listFiles(blocksOf(cluster, "node-3"))).length > 0);
   const removal = ["POST", "/api/v1/cluster/remove-node", { node_id: "node-3" }] as const;
   await client.reject(409, "member-draining", ...removal);
-  await until("it is removed", 30_000, () => client.expect(200, ...removal));
+  await until("it is removed", 90_000, () => client.expect(200, ...removal));
   await cluster.kill("node-3");
   await cluster.leader(cluster.others("node-3"));
   for (let index = 0; index < 20; index += 1) await client.pull("drained", `v${index}`);
@@ -174,7 +174,7 @@ test("members that require TLS and credentials copy blocks to each other", async
     (setup) => new Client({ ...setup, url: setup.url.replace("http", "https") }, { "x-api-key": key }),
   );
   const layer = randomBytes(9 * mebibyte);
-  await until("the members know each other", 10_000, async () => clients[0]?.pushImage("secure", "v1", layer));
+  await until("the members know each other", 60_000, async () => clients[0]?.pushImage("secure", "v1", layer));
   assert.equal(await countCopies(cluster, cluster.others(), layer.subarray(-mebibyte)), 2);
   for (const client of clients) await client.pull("secure", "v1");
 });

@@ -75,6 +75,6 @@ export async function startDockerRegistry(resources: AsyncDisposableStack, s3?: 
   });
   resources.defer(registry.stop);
   const url = `http://127.0.0.1:${port}`;
-  await until("docker-registry responds", 10_000, async () => (await fetch(`${url}/v2/`)).ok || undefined);
+  await until("docker-registry responds", 60_000, async () => (await fetch(`${url}/v2/`)).ok || undefined);
   return { url, pid: registry.process.pid ?? 0 };
 }

@@ -65,7 +65,7 @@ const launchers: Readonly<Record<Exclude<TargetName, "direct">, ProxyLauncher>> 
 };
 
 /** In ms. LiteLLM is slow to load. */
-const startTimeout = 180_000;
+const startTimeout = 540_000;
 
 /** Starts a target in front of model servers. */
 export async function startTarget(

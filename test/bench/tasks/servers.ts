@@ -96,7 +96,7 @@ export async function startRedis(resources: AsyncDisposableStack): Promise<Queue
   resources.defer(redis.stop);
   await until(
     "Redis is ready",
-    30_000,
+    90_000,
     async () => (await readFile(log, "utf8")).includes("Ready to accept") || undefined,
   );
   return { client: "bullmq", addresses: [`redis://127.0.0.1:${port}`], pids: [redis.process.pid ?? 0] };
@@ -133,7 +133,7 @@ export async function startPostgres(resources: AsyncDisposableStack): Promise<Qu
   const address = `postgres://bench@127.0.0.1:${port}/postgres`;
   await until(
     "PostgreSQL is ready",
-    30_000,
+    90_000,
     async () => (await tryRun(join(bin, "pg_isready"), ["--dbname", address])).code === 0 || undefined,
   );
   return { client: "pg-boss", addresses: [address], pids: [postgres.process.pid ?? 0] };

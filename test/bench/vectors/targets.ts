@@ -129,7 +129,7 @@ export async function measureChroma(trial: Trial): Promise<Reports> {
     const collections = `http://127.0.0.1:${port}/api/v2/tenants/default_tenant/databases/default_database/collections`;
     const hnsw = { space: "ip", max_neighbors: graph.m, ef_construction: graph.efConstruction, ef_search: ef };
     const definition = JSON.stringify({ name: "bench", configuration: { hnsw } });
-    const { id } = JSON.parse(await until("Chroma responds", 60_000, () => post(collections, definition))) as {
+    const { id } = JSON.parse(await until("Chroma responds", 180_000, () => post(collections, definition))) as {
       id: string;
     };
     const perSecond = await ingest(dataset, (first) => {

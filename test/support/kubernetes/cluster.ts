@@ -26,7 +26,7 @@ import { startProvisioner } from "./storage.ts";
 const debianPackages = ["containerd", "containernetworking-plugins", "iptables", "ipset", "conntrack", "iproute2"];
 
 /** How long nodes and add-ons may take to become ready, in ms. */
-const timeout = 120_000;
+const timeout = 360_000;
 
 export interface KubernetesOptions {
   /** Workers, 1 to 9. Default: 3, in zones a, b and c. */

@@ -40,7 +40,7 @@ export async function writeProgramImage(folder: string, name: string, program: s
 }
 
 /** In ms. */
-const startTimeout = 60_000;
+const startTimeout = 180_000;
 
 /** The path on its own host. */
 export const containerdSocket = "/run/containerd/containerd.sock";

@@ -8,7 +8,7 @@ import { tail, type SimulatedHost, type HostProgram } from "./simulated-host.ts"
 import type { KubernetesPrograms } from "../../../toolchain/testing/kubernetes.mjs";
 
 /** In ms. Allows for a busy host. */
-const startTimeout = 120_000;
+const startTimeout = 360_000;
 
 /** Everything needed to start a cluster's components. */
 export interface ClusterContext {

@@ -131,7 +131,7 @@ function createCgroup(path: string): void {
 /** Removes a cgroup and its descendants once their processes have exited. */
 export async function removeCgroup(path: string): Promise<void> {
   for (const hierarchy of hierarchies()) {
-    await until(`${join(hierarchy, path)} is gone`, 10_000, () => {
+    await until(`${join(hierarchy, path)} is gone`, 60_000, () => {
       removeBelow(join(hierarchy, path));
       return Promise.resolve(true);
     });

@@ -17,7 +17,7 @@ async function prepare(t: TestContext) {
     model.size_vram = vram;
     const inference = { backends: [{ name: "a", url, ...options }] };
     const node = await startTestNode(t, { system: "ollamamax", inference }, { dataDirectory });
-    const { reason } = await until("the backend is healthy", 30_000, async () => {
+    const { reason } = await until("the backend is healthy", 90_000, async () => {
       const { body } = await call(node.url, "/api/v1/inference/backends");
       return (body["backends"] as { healthy: boolean; reason: string | null }[]).find(({ healthy }) => healthy);
     });

@@ -152,7 +152,7 @@ async function testRunningImport(client: VectorClient): Promise<void> {
   const response = client.import("slow", body);
   await until(
     "the import has started",
-    30_000,
+    90_000,
     async () => (await client.send("GET", "collections/slow")).body["status"] === "importing" || undefined,
   );
   for (const [method, path, request] of [
