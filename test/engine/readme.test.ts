@@ -8,8 +8,7 @@ for (const section of ["Quick start", "Use it from another repository"]) {
     const userHost = await startUserHost(t);
     await publishTools(userHost, "docker");
     await runPage(t, "README.md", {
-      // CI runs `npm test` itself.
-      filter: ({ heading, commands }) => heading === section && !commands.startsWith("npm test "),
+      filter: ({ heading }) => heading === section,
       userHost,
       tearDown: "if [ -f Pulumi.dev.yaml ]; then npx --no quorumkit stop; else npm run stop; fi",
     });
