@@ -8,13 +8,13 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../procedures/cluster.ts";
 import { Load } from "../procedures/load.ts";
+import { createHostsProject, HostStack, type ListedHost } from "../procedures/targets/hosts.ts";
 import { run } from "../support/command.ts";
 import { findCommands } from "../support/markdown.ts";
 import { ensurePrometheus } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { createHostNetwork, type SystemdHost } from "../systemd/host.ts";
 import { importFixture } from "../workloads/fixture.ts";
-import { createHostsProject, HostStack, type ListedHost } from "./stack.ts";
 
 const cleanup = new AsyncDisposableStack();
 let stack: HostStack;
@@ -64,9 +64,10 @@ before(async () => {
   const network = cleanup.use(await createHostNetwork());
   jump = await network.addHost();
   const hosts = { ssh_user: "deploy", jump_host: `root@${jump.address}`, firewall: { allow: [] } };
-  stack = await HostStack.create(await createHostsProject(cleanup), network, {
-    system: "coordinator",
-    target: { hosts },
+  stack = await HostStack.init(network, {
+    project: await createHostsProject(cleanup),
+    options: { system: "coordinator", target: { hosts } },
+    members: 3,
   });
   await stack.setHosts(
     stack.list.map((each, index) => (index < 2 ? { ...each, roles: ["member", "load-balancer"] } : each)),
@@ -214,7 +215,7 @@ test("after two of three hosts are lost, new hosts and `recover quorum` bring ba
   await Promise.all([at(0).host.powerOff(), at(2).host.powerOff()]);
   await stack.setHosts([await takeHost(["member", "load-balancer"]), at(1), await takeHost()]);
   assert.match(await expectFailure("up", "--skip-preview"), /cannot remove orders-4 and orders-3/);
-  await stack.recoverQuorum();
+  await stack.recoverQuorum(stack.toNode(at(1)));
   await stack.shell("pulumi up --skip-preview\npulumi preview --expect-no-changes\nquorumkit doctor --stack prod");
   await load.verify([connectBalancer(0), connectBalancer(1)]);
 });

@@ -1,36 +1,17 @@
 /** Takes a system on three hosts through the shared procedures, and through the failures of hosts. */
 import assert from "node:assert/strict";
-import { describe } from "node:test";
 import type { SystemName } from "@quorumkit/schema";
 import { connect, type Member } from "../procedures/cluster.ts";
-import { type Deployment, deployWithData, setUpWorkload } from "../procedures/deployment.ts";
+import type { Deployment } from "../procedures/deployment.ts";
 import { type Procedure, procedures } from "../procedures/procedures.ts";
-import { defineProcedures } from "../procedures/suite.ts";
+import { defineProcedures, sampleFor } from "../procedures/suite.ts";
+import { type HostStack, startHosts } from "../procedures/targets/hosts.ts";
 import { until } from "../support/until.ts";
-import { startS3Server } from "../support/versitygw.ts";
-import { createHostNetwork } from "../systemd/host.ts";
-import { bucket, createHostsProject, HostStack } from "./stack.ts";
 
 type HostDeployment = Deployment<HostStack>;
 
 export function defineHostTests(system: SystemName): void {
-  describe(system, () => {
-    defineProcedures((cleanup) => deploy(cleanup, system), [...hostProcedures, ...procedures]);
-  });
-}
-
-async function deploy(cleanup: AsyncDisposableStack, system: SystemName): Promise<HostDeployment> {
-  const network = cleanup.use(await createHostNetwork());
-  const { fixture, options } = await setUpWorkload(cleanup, system, network.ownAddress);
-  const s3 = cleanup.adopt(await startS3Server({ host: network.ownAddress }), ({ stop }) => stop());
-  await s3.createBucket(bucket);
-  const { accessKeyId, secretAccessKey } = s3.owner;
-  const credentials = { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
-  const backup = { storage: { type: "s3", bucket, endpoint: s3.url, region: "us-east-1", ...credentials } };
-  // Weaviate has the most ports. Without a firewall, the other systems take less time.
-  const target = { hosts: { firewall: { enabled: system === "grape" } } };
-  const stack = await HostStack.create(await createHostsProject(cleanup), network, { ...options, backup, target });
-  return deployWithData(stack, fixture);
+  defineProcedures(startHosts, system, sampleFor(system, [...hostProcedures, ...procedures], 4));
 }
 
 const hostProcedures: readonly Procedure<HostStack>[] = [

@@ -1,16 +1,7 @@
-/** Members that run as processes of the package: what an operator can do with them, and how their hosts fail. */
+/** A cluster as its operator sees it on every target: its members' APIs, and a shell in the Pulumi project. */
 import assert from "node:assert/strict";
-import { readFile, rm } from "node:fs/promises";
 import { debuglog } from "node:util";
-import {
-  findNodes,
-  identify,
-  type ProcessIdentity,
-  signalProcess,
-  waitForExit,
-} from "../../components/provider/process/process-table.ts";
 import { type JsonRequestOptions, requestJson } from "../support/json-request.ts";
-import { readSteps } from "../support/markdown.ts";
 import type { ConsumerProject } from "../support/packed-kit.ts";
 import { until } from "../support/until.ts";
 import type { Client } from "../workloads/fixture.ts";
@@ -24,9 +15,6 @@ export const apiKey = "the-api-key-of-the-tests-of-the-procedures";
 export interface Member {
   id: string;
   url: string;
-  /** Its config file. */
-  file: string;
-  dataDirectory: string;
 }
 
 export function connect({ url }: Pick<Member, "url">): Client {
@@ -34,93 +22,30 @@ export function connect({ url }: Pick<Member, "url">): Client {
     requestJson(url + path, { ...options, headers: { authorization: `Bearer ${apiKey}`, ...options?.headers } });
 }
 
-/** Returns the member's node, followed by its engines. */
-export async function listProcesses({ file }: Pick<Member, "file">): Promise<ProcessIdentity[]> {
-  const [node] = await findNodes(file);
-  if (node === undefined) return [];
-  const children = await readFile(`/proc/${node.pid}/task/${node.pid}/children`, "utf8").catch(() => "");
-  const engines = await Promise.all(children.split(" ").filter(Boolean).map(Number).map(identify));
-  return [node, ...engines.filter((engine) => engine !== undefined)];
-}
-
-/** Kills the nodes and their engines at the same time. */
-export async function crash(members: readonly Pick<Member, "file">[]): Promise<void> {
-  const processes = (await Promise.all(members.map(listProcesses))).flat();
-  for (const process of processes) await signalProcess(process, "SIGKILL");
-  for (const process of processes) assert.ok(await waitForExit(process, 60_000));
-}
-
-export async function destroyDisks(members: readonly Member[]): Promise<void> {
-  await crash(members);
-  for (const { id, dataDirectory } of members) {
-    debug("destroying the disk of %s", id);
-    await rm(dataDirectory, { recursive: true });
-  }
-}
-
-export class Cluster {
+export abstract class Cluster<Node extends Member = Member> {
   readonly project: ConsumerProject;
-  members: readonly Member[];
+  members: readonly Node[];
 
-  constructor(project: ConsumerProject, members: readonly Member[]) {
+  constructor(project: ConsumerProject, members: readonly Node[]) {
     this.project = project;
     this.members = members;
   }
 
-  get first(): Member {
+  get first(): Node {
     return this.members[0] ?? assert.fail("the cluster has no members");
   }
 
-  others(...excluded: readonly Member[]): Member[] {
+  others(...excluded: readonly Member[]): Node[] {
     return this.members.filter((member) => !excluded.includes(member));
   }
 
-  destroyDisks(members: readonly Member[]): Promise<void> {
-    return destroyDisks(members);
-  }
-
-  async findPid(member: Member): Promise<number | undefined> {
-    return (await listProcesses(member))[0]?.pid;
-  }
-
-  /** Runs a `quorumkit-node` command of the docs, which call the member's config `node.yaml`. */
-  runOnMember({ file }: Member, commands: string): Promise<void> {
-    return this.shell(commands.replace("node.yaml", file));
-  }
-
-  recoverQuorum(survivor: Member): Promise<void> {
-    return this.followRunbook("quorum-lost", [survivor, ...this.others(survivor)]);
-  }
+  /** Kills the members and deletes their data. */
+  abstract destroyDisks(members: readonly Node[]): Promise<void>;
 
   /** Runs commands in the project's directory. All of them must succeed. */
   async shell(commands: string): Promise<void> {
     debug("%s $ %s", new Date().toISOString(), commands.trim());
     debug("%s", await this.project.run("bash", "-ec", `exec 2>&1\n${commands}`));
-  }
-
-  /**
-   * Runs the steps for processes of a page in docs/runbooks/procedures.
-   * @param roles the members that the page calls node-1, node-2 and node-3
-   */
-  async followRunbook(page: string, roles: readonly Member[]): Promise<void> {
-    const steps = readSteps(`docs/runbooks/procedures/${page}.md`).filter(
-      ({ heading }) => heading === "Processes and systemd",
-    );
-    assert.ok(steps.length > 0, `${page}.md has no steps for processes`);
-    const resolve = (name: string, number: string, extension?: string): string => {
-      const { id, file } = roles[Number(number) - 1] ?? assert.fail(`no member is ${name}`);
-      return extension === undefined ? id : file;
-    };
-    for (const { commands } of steps) await this.shell(commands.replaceAll(/node-(\d)(\.yaml)?/g, resolve));
-  }
-
-  replace(lost: Member): Promise<void> {
-    return this.followRunbook("replace-node", [...this.others(lost).slice(0, 2), lost]);
-  }
-
-  /** Starts members whose hosts are up again. */
-  async start(members: readonly Pick<Member, "file">[]): Promise<void> {
-    for (const { file } of members) await this.shell(`quorumkit-node recover restart --config ${file} --start --yes`);
   }
 
   /** Repeats a request to the first member until the response is 200 and matches. Returns its body. */
@@ -132,7 +57,7 @@ export class Cluster {
     });
   }
 
-  async findLeader(): Promise<Member> {
+  async findLeader(): Promise<Node> {
     const { leader } = await this.poll<{ leader: string | null }>(
       "/api/v1/cluster/leader",
       (body) => body.leader !== null,
@@ -146,6 +71,13 @@ export class Cluster {
       "/api/v1/cluster/health",
       ({ status, quorum }) => status === "healthy" && quorum.healthy === this.members.length,
     );
+  }
+
+  /** The other members can report a healthy cluster before they notice a loss, so this asks the member itself first. */
+  async waitUntilRejoined(member: Member): Promise<void> {
+    const isReady = async () => (await connect(member)("/api/v1/ready")).status === 200 || undefined;
+    await until(`${member.id} is ready`, 540_000, isReady);
+    await this.waitUntilHealthy();
   }
 
   /** Writes a key that follows all acknowledged writes in backups and replication. Returns its revision. */

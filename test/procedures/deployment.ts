@@ -1,14 +1,13 @@
-/** A system on three members with data and backups, and the check that follows every procedure. */
+/** A deployed system with data and backups, and the check that follows every procedure. */
 import type { TestContext } from "node:test";
 import type { SystemName } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { findCommands } from "../support/markdown.ts";
+import { isFullMatrix } from "../support/matrix.ts";
 import { toCleanupScope } from "../support/temporary.ts";
 import { importFixture, type WorkloadFixture } from "../workloads/fixture.ts";
 import { type Cluster, connect, type Member } from "./cluster.ts";
 import { Load } from "./load.ts";
-import { createOperatorProject } from "./project.ts";
-import { Stack } from "./stack.ts";
+import type { Environment, Stack } from "./stack.ts";
 
 /** Enough records that a member needs a while to copy them. */
 export const initialRecords = 40;
@@ -26,28 +25,28 @@ export async function setUpWorkload(cleanup: AsyncDisposableStack, system: Syste
   return { fixture, options: { system, [name]: (await fixture.setUp?.(toCleanupScope(cleanup), host)) ?? {} } };
 }
 
-export async function deploy(cleanup: AsyncDisposableStack, system: SystemName, tarball?: string): Promise<Deployment> {
-  const { fixture, options } = await setUpWorkload(cleanup, system);
-  const project = await createOperatorProject(cleanup, tarball);
-  // An operator's shell does not know the engines that `pulumi up` provides.
-  Object.assign(project.env, { QUORUMKIT_ETCD: undefined, QUORUMKIT_WEAVIATE: undefined });
-  return deployWithData(cleanup.use(await Stack.init(project, "prod", options, 3)), fixture);
-}
+/** Most systems default to 5 s, which every loss of a leader waits for. The whole matrix runs with the defaults. */
+const quickElections = isFullMatrix ? {} : { consensus: { election_timeout: "2s", heartbeat_interval: "200ms" } };
 
-export async function deployWithData<Kind extends Stack>(
-  stack: Kind,
-  fixture: WorkloadFixture,
+/** Creates the stack of a system with backups, and deploys nothing. */
+export async function prepare<Kind extends Stack>(
+  cleanup: AsyncDisposableStack,
+  environment: Environment<Kind>,
+  system: SystemName,
+  { members = 3, name = "orders" } = {},
 ): Promise<Deployment<Kind>> {
-  await stack.edit({ backup: { enabled: true, delta: { interval: "5s" }, drill: { enabled: false } } });
-  await stack.shell("pulumi up --skip-preview");
-  await saveBackupPassword(stack);
-  const load = new Load(fixture, () => stack.members.map(connect));
-  await load.write(initialRecords);
-  return { stack, fixture, load };
+  const { fixture, options } = await setUpWorkload(cleanup, system, environment.address);
+  const stack = await environment.createStack(cleanup, { ...options, name }, members);
+  const backup = { enabled: true, delta: { interval: "5s" }, drill: { enabled: false } };
+  await stack.edit({ backup, ...(members > 1 && quickElections) });
+  return { stack, fixture, load: new Load(fixture, () => stack.clients) };
 }
 
-export function saveBackupPassword(stack: Stack): Promise<void> {
-  return stack.shell(findCommands("restore", "backupPassword >"));
+/** Runs the first `pulumi up`, and writes the initial records. */
+export async function deploy({ stack, load }: Deployment): Promise<void> {
+  await stack.up();
+  await stack.saveBackupPassword();
+  await load.write(initialRecords);
 }
 
 /**
@@ -63,13 +62,12 @@ export async function checkProcedure(
   procedure: () => Promise<Member>,
   writeInterval = 2_000,
 ): Promise<Member> {
-  const finished = new AbortController();
-  const pause = load.writeUntil(finished.signal, writeInterval);
-  const lost = await procedure().finally(() => {
-    finished.abort();
-  });
-  await cluster.destroyDisks([lost]);
-  t.diagnostic(`${t.fullName}: longest pause of writes ${(await pause).toFixed(1)} s, ${load.count} records`);
+  const runAndLoseDisk = async (): Promise<Member> => {
+    const member = await procedure();
+    await cluster.destroyDisks([member]);
+    return member;
+  };
+  const lost = await load.during(t, runAndLoseDisk, writeInterval);
   await load.verify(cluster.others(lost).map(connect));
   await load.write(1);
   return lost;

@@ -4,10 +4,15 @@ import type { SystemName } from "@quorumkit/schema";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { findCommands } from "../support/markdown.ts";
 import { createCluster, createNodeSetup } from "../support/running-cluster.ts";
-import { apiKey, Cluster, connect, crash, destroyDisks } from "./cluster.ts";
+import { apiKey, Cluster, connect } from "./cluster.ts";
 import { checkProcedure, initialRecords, setUpWorkload } from "./deployment.ts";
 import { Load } from "./load.ts";
+import { crash, destroyDisks, type ProcessMember, start } from "./processes.ts";
 import { createOperatorProject } from "./project.ts";
+
+class Region extends Cluster<ProcessMember> {
+  readonly destroyDisks = destroyDisks;
+}
 
 export async function checkFailover(t: TestContext, system: SystemName): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
@@ -59,7 +64,7 @@ async function startRegions(cleanup: AsyncDisposableStack, options: Parameters<t
   for (const [region, { members }] of regions) {
     for (const member of members) await member.write({ multi_region: { ...topology, region } });
   }
-  const primary = new Cluster(project, west.members);
-  await primary.start(nodes);
-  return { primary, standby: new Cluster(project, east.members) };
+  const primary = new Region(project, west.members);
+  await start(primary, nodes);
+  return { primary, standby: new Region(project, east.members) };
 }

@@ -4,15 +4,17 @@ import { VectorClient } from "../../node-runtime/workloads/vectors/testing/clien
 import { readSteps } from "../support/markdown.ts";
 import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
 import { apiKey, connect } from "./cluster.ts";
-import { deploy } from "./deployment.ts";
-import { Stack } from "./stack.ts";
-import { defineProcedureTests } from "./suite.ts";
+import { deploy, prepare } from "./deployment.ts";
+import { defineLocalTests } from "./suite.ts";
+import { LocalStack } from "./targets/local-cluster.ts";
 
-defineProcedureTests("grape");
+defineLocalTests("grape");
 
 test("one collection is restored from a clone, and the others keep their later writes", async () => {
   await using cleanup = new AsyncDisposableStack();
-  const { stack, load } = await deploy(cleanup, "grape");
+  const deployment = await prepare(cleanup, LocalStack.createEnvironment(), "grape");
+  const { stack, load } = deployment;
+  await deploy(deployment);
   const client = new VectorClient(stack.first.url, apiKey);
   await client.post("collections", { name: "docs", dimension });
   await client.post("documents/batch", { collection: "docs", ...batchOf(0, 300) });
@@ -22,7 +24,7 @@ test("one collection is restored from a clone, and the others keep their later w
   assert.equal((await client.send("DELETE", "collections/docs")).status, 200);
   await load.write(5);
 
-  const clone = cleanup.use(await Stack.init(stack.project, "clone", stack.workload, 1));
+  const clone = cleanup.use(await stack.initClone());
   await clone.edit({ restore: { from, revision }, security: undefined });
   const steps = readSteps("docs/restore.md").filter(({ heading }) => heading === "Restore one Grape collection");
   await stack.shell(steps.map(({ commands }) => commands).join(""));

@@ -1,5 +1,6 @@
 /** A client that writes records continuously, remembers which were acknowledged, and reads them back. */
 import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { inspect } from "node:util";
 import { until } from "../support/until.ts";
@@ -33,6 +34,18 @@ export class Load {
   async write(count: number): Promise<void> {
     const goal = this.count + count;
     while (this.count < goal) await until("a write is acknowledged", 180_000, () => this.#append());
+  }
+
+  /** Runs `work` under load, and reports the longest pause of the writes. */
+  async during<Result>(t: TestContext, work: () => Promise<Result>, interval = retryInterval): Promise<Result> {
+    const finished = new AbortController();
+    const pause = this.writeUntil(finished.signal, interval);
+    try {
+      return await work();
+    } finally {
+      finished.abort();
+      t.diagnostic(`${t.fullName}: longest pause of writes ${(await pause).toFixed(1)} s, ${this.count} records`);
+    }
   }
 
   /**

@@ -1,3 +1,3 @@
-import { defineProcedureTests } from "./suite.ts";
+import { defineLocalTests } from "./suite.ts";
 
-defineProcedureTests("maif");
+defineLocalTests("maif");

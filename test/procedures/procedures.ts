@@ -5,7 +5,7 @@ import type { Changes } from "../support/pulumi-project.ts";
 import type { Random } from "../support/random.ts";
 import { until } from "../support/until.ts";
 import { connect, type Member } from "./cluster.ts";
-import { type Deployment, saveBackupPassword } from "./deployment.ts";
+import type { Deployment } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
 import type { Stack } from "./stack.ts";
 
@@ -44,17 +44,17 @@ async function replaceTwice({ stack }: Deployment, random: Random): Promise<Memb
 /** A `rolling` option, which each update sets to a new value. */
 let snapshotThreshold = 1_000;
 
-function rollOut({ stack }: Deployment): Promise<Member> {
+export function rollOut({ stack }: Deployment): Promise<Member> {
   return expectRestarts(stack, { consensus: { snapshot_threshold: (snapshotThreshold += 1) } });
 }
 
-/** Runs an update that must restart every member. Returns the new leader. */
+/** Runs an update, with its preview, that must restart every member. Returns the new leader. */
 export async function expectRestarts(stack: Stack, changes: Changes): Promise<Member> {
-  const listPids = () => Promise.all(stack.members.map((member) => stack.findPid(member)));
-  const before = await listPids();
-  await stack.up(changes);
+  const listIncarnations = () => Promise.all(stack.members.map((member) => stack.findIncarnation(member)));
+  const before = await listIncarnations();
+  await stack.up(changes, "--yes");
   assert.ok(
-    (await listPids()).every((pid) => !before.includes(pid)),
+    (await listIncarnations()).every((incarnation) => !before.includes(incarnation)),
     "every member has restarted",
   );
   return stack.findLeader();
@@ -68,7 +68,7 @@ async function scale(stack: Stack, members: number): Promise<Member> {
 async function rotateKeys({ stack }: Deployment): Promise<Member> {
   const oldToken = await stack.project.run("pulumi", "stack", "output", "adminToken", "--show-secrets");
   await stack.shell(findCommands("key-rotation", "replace-keys"));
-  await saveBackupPassword(stack);
+  await stack.saveBackupPassword();
   const headers = { authorization: `Bearer ${oldToken.trim()}` };
   for (const member of stack.members) {
     assert.equal((await connect(member)("/api/v1/cluster/status", { headers })).status, 401);
@@ -81,7 +81,7 @@ async function clone({ stack, load }: Deployment): Promise<Member> {
   const { from } = await stack.waitForBackup();
   await using cloned = await stack.initClone();
   await cloned.edit({ restore: { from } });
-  await cloned.shell(findCommands("restore", "pulumi up --stack clone"));
+  await cloned.deploy(findCommands("restore", "pulumi up --stack clone"));
   await load.verify(cloned.members.map(connect), backedUp);
   await cloned.shell("pulumi destroy --stack clone --yes\npulumi stack rm clone --yes\npulumi stack select prod");
   return await stack.findLeader();
@@ -97,14 +97,8 @@ async function loseAllData({ stack, load }: Deployment, restore: (from: string) 
   return stack.first;
 }
 
-function restoreAfterTotalLoss(deployment: Deployment): Promise<Member> {
-  const { stack } = deployment;
-  return loseAllData(deployment, async (from) => {
-    // The Pulumi state has survived, so the page says to skip two commands and to add --refresh.
-    const [, setSource = "", , up = ""] = findCommands("restore", "pulumi stack init prod").split("\n");
-    await stack.shell(`${setSource.replace(/s3:\S+/, from)}\n${up} --refresh`);
-    await stack.edit({ restore: undefined });
-  });
+export function restoreAfterTotalLoss(deployment: Deployment): Promise<Member> {
+  return loseAllData(deployment, (from) => deployment.stack.restoreAfterTotalLoss(from));
 }
 
 function restoreInPlace(deployment: Deployment): Promise<Member> {

@@ -1,7 +1,9 @@
 /** An operator's Pulumi project with the packed package, in which the documented commands run. */
 import { rm } from "node:fs/promises";
 import { delimiter, join } from "node:path";
+import type { Need } from "../../toolchain/installer/provide.mjs";
 import { type ConsumerProject, createConsumerProject, installOffline, packKit } from "../support/packed-kit.ts";
+import { ensureTools } from "../support/toolchain.ts";
 
 const files = {
   "package.json": JSON.stringify({ name: "orders", type: "module" }),
@@ -10,25 +12,41 @@ const files = {
 import * as kit from "quorumkit";
 
 const args = kit.loadStack();
-const Cluster = args.target?.kind === "hosts" ? kit.HostCluster : kit.LocalCluster;
+const Cluster = {
+  "single-node": kit.SingleNode,
+  "local-cluster": kit.LocalCluster,
+  hosts: kit.HostCluster,
+  compose: kit.ComposeCluster,
+  kubernetes: kit.KubernetesCluster,
+}[args.target.kind];
 export const { address, adminToken, backupPassword, caCertificate, scrapeConfig, alertRules } = new Cluster("cluster", args);
 `,
 };
 
-let packageUnderTest = process.env["TEST_PACKAGE"];
+let packageUnderTest: Promise<string> | undefined;
 
 /** Installs or replaces the package. The default is the package under test. */
 export async function installPackage(project: ConsumerProject, tarball?: string): Promise<void> {
-  const file = tarball ?? (packageUnderTest ??= await packKit());
+  const file = tarball ?? process.env["TEST_PACKAGE"] ?? (await (packageUnderTest ??= packKit()));
   await rm(join(project.directory, "node_modules"), { recursive: true, force: true });
   await installOffline(file, project);
 }
 
-export async function createOperatorProject(cleanup: AsyncDisposableStack, tarball?: string): Promise<ConsumerProject> {
+interface ProjectOptions {
+  tarball?: string | undefined;
+  /** The Pulumi plugins that its target needs. */
+  needs?: readonly Need[];
+}
+
+export async function createOperatorProject(
+  cleanup: AsyncDisposableStack,
+  { tarball, needs = [] }: ProjectOptions = {},
+): Promise<ConsumerProject> {
+  const { pluginFolders } = await ensureTools({ needs });
   const project = cleanup.adopt(await createConsumerProject(files), ({ remove }) => remove());
   await installPackage(project, tarball);
   Object.assign(project.env, {
-    PATH: [join(project.directory, "node_modules", ".bin"), project.env["PATH"]].join(delimiter),
+    PATH: [join(project.directory, "node_modules", ".bin"), ...pluginFolders, project.env["PATH"]].join(delimiter),
     AWS_EC2_METADATA_DISABLED: "true",
     PULUMI_SKIP_CONFIRMATIONS: "true",
     npm_config_offline: "true",

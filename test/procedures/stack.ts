@@ -1,91 +1,159 @@
-/** A cluster that `pulumi up` deploys to the target local-cluster. */
+/**
+ * A cluster that `pulumi up` deploys from the packed package. Each target has a subclass in targets/, so that the gate and the
+ * procedures run on all of them.
+ */
 import { hash } from "node:crypto";
-import { cp, glob, mkdtemp, readFile, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { inspect } from "node:util";
 import { layer } from "@quorumkit/schema";
 import { parse, stringify } from "yaml";
-import type { ConsumerProject } from "../support/packed-kit.ts";
 import { findCommands } from "../support/markdown.ts";
-import { freePortBlock } from "../support/ports.ts";
+import type { ConsumerProject } from "../support/packed-kit.ts";
 import type { Changes } from "../support/pulumi-project.ts";
-import { apiKey, Cluster, crash, type Member } from "./cluster.ts";
+import type { Client } from "../workloads/fixture.ts";
+import { bucket } from "./bucket.ts";
+import { apiKey, Cluster, connect, type Member } from "./cluster.ts";
 
-export const apiKeyEntry = { name: "tests", key_hash: hash("sha256", apiKey), permissions: ["*"] };
+const apiKeyEntry = { name: "tests", key_hash: hash("sha256", apiKey), permissions: ["*"] };
 
-const portStep = 10;
-const maxMembers = 5;
+/** The most members that a procedure needs. */
+export const maxMembers = 5;
 
-/** The stacks of docs/restore.md, with the names of their clusters. */
-export const clusterNames = { prod: "orders", clone: "orders-clone" };
-export type StackName = keyof typeof clusterNames;
+/** The stacks of docs/restore.md. */
+export type StackName = "prod" | "clone";
 
-export class Stack extends Cluster {
-  /** The options that select and configure the workload. */
-  readonly workload: Changes;
-  /** The directory of the members' files and the backups. */
-  readonly directory: string;
-  readonly #name: StackName;
-  readonly #hosts: Member[];
+export interface StackSettings {
+  project: ConsumerProject;
+  /** Default: prod. */
+  name?: StackName;
+  /** The options that are the same on every target, such as the workload's. The cluster's name defaults to `orders`. */
+  options: Changes;
+  members: number;
+}
 
-  protected constructor(project: ConsumerProject, name: StackName, workload: Changes, port: number) {
+/** What the stacks of a target share, such as a Docker daemon or a control plane. */
+export interface Environment<Kind extends Stack = Stack> {
+  /** The address at which the nodes reach this host. */
+  address: string;
+  /** Creates a project with the stack `prod`, and deploys nothing. */
+  createStack: (cleanup: AsyncDisposableStack, options: Changes, members: number) => Promise<Kind>;
+}
+
+/** Starts the environment of a target. */
+export type Target<Kind extends Stack = Stack> = (cleanup: AsyncDisposableStack) => Promise<Environment<Kind>>;
+
+export abstract class Stack<Node extends Member = Member> extends Cluster<Node> implements AsyncDisposable {
+  readonly name: StackName;
+  readonly clusterName: string;
+  readonly options: Changes;
+
+  protected constructor({ project, name = "prod", options }: StackSettings) {
     super(project, []);
-    this.workload = workload;
-    this.directory = join(project.env["XDG_STATE_HOME"] ?? "", "quorumkit", "orders", name, "cluster");
-    this.#name = name;
-    this.#hosts = Array.from({ length: maxMembers }, (_, index) => {
-      const id = `${clusterNames[name]}-${index + 1}`;
-      const url = `http://127.0.0.1:${port + index * portStep}`;
-      return { id, url, file: join(this.directory, id, "node.yaml"), dataDirectory: join(this.directory, id, "data") };
-    });
+    this.name = name;
+    this.options = options;
+    const source = typeof options["name"] === "string" ? options["name"] : "orders";
+    this.clusterName = name === "clone" ? `${source}-clone` : source;
   }
 
-  /** Creates the stack and its stack file, and deploys nothing. */
-  static async init(project: ConsumerProject, name: StackName, workload: Changes, members: number): Promise<Stack> {
-    const port = await freePortBlock(portStep, portStep, maxMembers);
-    const stack = new Stack(project, name, workload, port);
-    await stack.shell(`pulumi stack init ${name}`);
-    await stack.edit(
-      layer(workload, {
-        name: clusterNames[name],
-        members,
-        target: {
-          kind: "local-cluster",
-          local_cluster: { port_step: portStep, start_timeout: "3m", keep_data: name === "prod" },
-        },
-        api: { port },
-        monitoring: { metrics_port: port + 1 },
-        p2p: { listen_addr: `/ip4/127.0.0.1/tcp/${port + 2}` },
-        security: { auth: { enabled: true }, api_keys: [apiKeyEntry] },
-        ...(members > 1 && { consensus: { client_port: port + 3, peer_port: port + 4, quota: "64Mi" } }),
-        ...("vectors" in workload && { vectors: { weaviate: { port: port + 5 } } }),
-      }),
-    );
-    return stack;
+  /** Returns a value that changes if the member's node restarts. */
+  abstract findIncarnation(member: Node): Promise<string>;
+
+  /** Kills all members, and starts them with their data, without Pulumi. */
+  abstract restart(): Promise<void>;
+
+  /** Replaces a member whose disk was destroyed, as docs/runbooks/procedures/replace-node.md says. */
+  abstract replace(lost: Node): Promise<void>;
+
+  /** Creates the stack `clone` with one member, in the same project. */
+  abstract initClone(): Promise<Stack>;
+
+  /** Removes whatever remains of the cluster. */
+  abstract [Symbol.asyncDispose](): Promise<void>;
+
+  /** Sets `members`, and returns the options that deploy them. */
+  protected abstract resize(members: number): Promise<Changes>;
+
+  /** Returns the logs by name. */
+  protected abstract readLogs(): Promise<Map<string, string>>;
+
+  /** Creates the stack and its stack file. */
+  protected async create(members: number, targetOptions: Changes): Promise<this> {
+    await this.shell(`pulumi stack init ${this.name}`);
+    const common = {
+      security: { auth: { enabled: true }, api_keys: [apiKeyEntry] },
+      ...(members > 1 && { consensus: { quota: "64Mi" } }),
+    };
+    await this.edit(layer(common, targetOptions, this.options, { name: this.clusterName, members }));
+    return this;
   }
 
-  /** As in docs/restore.md, the clone is a single node. */
-  initClone(): Promise<Stack> {
-    return Stack.init(this.project, "clone", this.workload, 1);
+  /** The ways in which an application reaches the cluster. */
+  get clients(): Client[] {
+    return this.members.map(connect);
+  }
+
+  /** The location of the backups, as `restore.from` takes it. */
+  protected get backupLocation(): string {
+    return `s3://${bucket}/${this.clusterName}`;
+  }
+
+  /** Merges changes into the stack file. `undefined` removes an option. */
+  async edit({ members, ...changes }: Changes): Promise<void> {
+    const size = typeof members === "number" ? await this.resize(members) : {};
+    await this.editConfig({ "quorumkit:cluster": layer(changes, size) });
+  }
+
+  protected async editConfig(config: Changes): Promise<void> {
+    const file = join(this.project.directory, `Pulumi.${this.name}.yaml`);
+    const current = parse(await readFile(file, "utf8")) as Changes;
+    await writeFile(file, stringify(layer(current, { config })));
+  }
+
+  /** Runs commands that deploy this stack, after which its addresses may be different. */
+  deploy(commands: string): Promise<void> {
+    return this.shell(commands);
+  }
+
+  /** @param flags by default, there is no preview, which would run the program twice */
+  async up(changes: Changes = {}, flags = "--skip-preview"): Promise<void> {
+    await this.edit(changes);
+    await this.deploy(`pulumi up --stack ${this.name} ${flags}`);
+  }
+
+  /** Runs a `quorumkit-node` command of the docs, which call the member's config `node.yaml`. */
+  runOnMember({ id }: Node, commands: string): Promise<void> {
+    const exec = `quorumkit recover exec --stack prod --member ${id} --`;
+    return this.shell(commands.replace("quorumkit-node", exec).replace("--config node.yaml", ""));
+  }
+
+  /** `quorumkit recover` finds the survivor itself. */
+  recoverQuorum(_survivor: Node): Promise<void> {
+    const find = (part: string) => findCommands("runbooks/procedures/quorum-lost", part);
+    return this.shell(`${find("recover --stack prod || true")}\n${find("recover quorum --stack prod")}`);
+  }
+
+  /** Follows docs/restore.md after all disks were destroyed. The Pulumi state has survived. */
+  restoreAfterTotalLoss(from: string): Promise<void> {
+    return this.restoreFrom(from, findCommands("restore", "pulumi up --stack prod --refresh --yes"));
+  }
+
+  /** Runs commands of docs/restore.md that set `restore`, and removes the option afterwards. */
+  protected async restoreFrom(from: string, commands: string): Promise<void> {
+    await this.deploy(commands.replace(/s3:\S+/, from));
+    await this.edit({ restore: undefined });
+  }
+
+  saveBackupPassword(): Promise<void> {
+    return this.shell(findCommands("restore", "backupPassword >"));
   }
 
   /** @param restorePoint options of `restore-data`. The default is the latest state */
   restoreInPlace(restorePoint = ""): Promise<void> {
-    return this.shell(findCommands("restore", "quorumkit-node recover restart").replace(/--at \S+/, restorePoint));
-  }
-
-  /** Merges changes into the stack file. `undefined` removes an option. */
-  async edit(changes: Changes): Promise<void> {
-    const file = join(this.project.directory, `Pulumi.${this.#name}.yaml`);
-    const current = parse(await readFile(file, "utf8")) as Changes;
-    await writeFile(file, stringify(layer(current, { config: { "quorumkit:cluster": changes } })));
-    if (typeof changes["members"] === "number") this.members = this.#hosts.slice(0, changes["members"]);
-  }
-
-  async up(changes: Changes): Promise<void> {
-    await this.edit(changes);
-    await this.shell(`pulumi up --stack ${this.#name}`);
+    const commands = findCommands("restore", "recover stop").replace(/--at \S+/, restorePoint);
+    return this.shell(commands.replaceAll("orders-1", this.first.id));
   }
 
   /** Waits until the scheduled backups contain all writes so far. Returns their location, and a revision with those writes. */
@@ -98,18 +166,23 @@ export class Stack extends Cluster {
     await untilCovered(0);
     const revision = await this.writeMarker();
     await untilCovered(revision);
-    return { from: join(this.directory, "backups", clusterNames[this.#name]), revision };
+    return { from: this.backupLocation, revision };
   }
 
-  /** Copies the members' logs to a directory that outlives a failed test. */
+  /** If `work` fails, copies the logs to a directory that outlives the test. */
+  async withLogs(t: TestContext, work: () => Promise<unknown>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      await this.saveLogs(t);
+      throw error;
+    }
+  }
+
   async saveLogs(t: TestContext): Promise<void> {
     const target = await mkdtemp(join(tmpdir(), "quorumkit-logs-"));
-    for await (const log of glob("*/node.log", { cwd: this.directory }))
-      await cp(join(this.directory, log), join(target, log));
-    t.diagnostic(`${t.fullName}: the members' logs are in ${target}`);
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return crash(this.#hosts);
+    const logs = await this.readLogs().catch((error: unknown) => [["unreadable", inspect(error)] as const]);
+    for (const [name, text] of logs) await writeFile(join(target, `${name}.log`), text);
+    t.diagnostic(`${t.fullName}: the logs are in ${target}`);
   }
 }

@@ -1,49 +1,46 @@
 /** The systems move from a release that does not report missing copies to this checkout. */
 import { describe, test } from "node:test";
-import { destroyDisks } from "../procedures/cluster.ts";
-import { checkProcedure, deploy } from "../procedures/deployment.ts";
+import { checkProcedure, deploy, prepare } from "../procedures/deployment.ts";
 import { fillStore } from "../procedures/full-store.ts";
 import { ensureOldPackage } from "./old-release.ts";
 import { expectRestarts } from "../procedures/procedures.ts";
 import { installPackage } from "../procedures/project.ts";
+import { LocalStack } from "../procedures/targets/local-cluster.ts";
 
 for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
   describe(system, () => {
     test("upgrade, and restore a backup of the old release", async (t) => {
       await using cleanup = new AsyncDisposableStack();
-      const { stack, load } = await deploy(cleanup, system, await ensureOldPackage());
-      try {
+      const deployment = await prepare(cleanup, LocalStack.createEnvironment(await ensureOldPackage()), system);
+      const { stack, load } = deployment;
+      await stack.withLogs(t, async () => {
+        await deploy(deployment);
         const backedUp = load.count;
         const { revision } = await stack.waitForBackup();
         await installPackage(stack.project);
         const lost = await checkProcedure(t, stack, load, () => expectRestarts(stack, {}), 500);
 
-        await destroyDisks(stack.others(lost));
+        await stack.destroyDisks(stack.others(lost));
         load.allowLoss(backedUp);
         await checkProcedure(t, stack, load, async () => {
           await stack.restoreInPlace(`--revision ${revision}`);
           return stack.first;
         });
-      } catch (error) {
-        await stack.saveLogs(t);
-        throw error;
-      }
+      });
     });
 
     // Their members must report their copies during the rolling update, although etcd rejects all writes.
     if (system !== "maif" && system !== "grape") return;
     test("upgrade with a higher quota, and empty a store that the old release has filled", async (t) => {
       await using cleanup = new AsyncDisposableStack();
-      const deployment = await deploy(cleanup, system, await ensureOldPackage());
+      const deployment = await prepare(cleanup, LocalStack.createEnvironment(await ensureOldPackage()), system);
       const { stack, load } = deployment;
-      try {
+      await stack.withLogs(t, async () => {
+        await deploy(deployment);
         await installPackage(stack.project);
         const upgrade = () => expectRestarts(stack, { consensus: { quota: "80Mi" } });
         await checkProcedure(t, stack, load, () => fillStore(deployment, upgrade));
-      } catch (error) {
-        await stack.saveLogs(t);
-        throw error;
-      }
+      });
     });
   });
 }

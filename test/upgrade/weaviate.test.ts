@@ -9,11 +9,12 @@ import { toChunks } from "../../node-runtime/workloads/vectors/chunks.ts";
 import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
 import { timed, until } from "../support/until.ts";
 import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
-import { apiKey, listProcesses, type Member } from "../procedures/cluster.ts";
+import { apiKey } from "../procedures/cluster.ts";
+import { listProcesses, type ProcessMember } from "../procedures/processes.ts";
 import { ensureOldPackage } from "./old-release.ts";
 import { expectRestarts } from "../procedures/procedures.ts";
-import { createOperatorProject, installPackage } from "../procedures/project.ts";
-import { Stack } from "../procedures/stack.ts";
+import { installPackage } from "../procedures/project.ts";
+import { LocalStack } from "../procedures/targets/local-cluster.ts";
 
 const dimension = 32;
 const footers = 500;
@@ -28,7 +29,7 @@ const documentOf = (seed: number, version = 0) => ({
 });
 
 /** A graph gets a snapshot once its log has been rotated, which otherwise takes a large collection or a replica copy. */
-async function createSnapshot(member: Member, write: () => Promise<unknown>): Promise<void> {
+async function createSnapshot(member: ProcessMember, write: () => Promise<unknown>): Promise<void> {
   const pid = Number(/\d+/.exec(await readFile(`${member.dataDirectory}/vector-store/server.pid`, "utf8"))?.[0]);
   const environment = await readFile(`/proc/${pid}/environ`, "utf8");
   const read = (name: string) => new RegExp(`${name}=([^\0]*)`).exec(environment)?.[1] ?? "";
@@ -47,10 +48,9 @@ async function createSnapshot(member: Member, write: () => Promise<unknown>): Pr
 
 test("pulumi up upgrades Weaviate under load, and every document is intact and found by its vector", async (t) => {
   await using cleanup = new AsyncDisposableStack();
-  const project = await createOperatorProject(cleanup, await ensureOldPackage());
-  Object.assign(project.env, { QUORUMKIT_ETCD: undefined, QUORUMKIT_WEAVIATE: undefined });
+  const environment = LocalStack.createEnvironment(await ensureOldPackage());
   const vectors = { dimension, weaviate: { offload_after: "1s" }, index: { hnsw: { m: 16, ef_construction: 64 } } };
-  const stack = cleanup.use(await Stack.init(project, "prod", { system: "grape", vectors }, 3));
+  const stack = await environment.createStack(cleanup, { system: "grape", vectors }, 3);
   const listVersions = async () => {
     const processes = (await Promise.all(stack.members.map(listProcesses))).flatMap(([, ...engines]) => engines);
     return (await Promise.all(processes.map(({ pid }) => readMinorVersion(`/proc/${pid}/exe`)))).filter(Boolean);
@@ -104,7 +104,7 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     };
     const load = Promise.all([write(), read()]);
     load.catch(() => undefined);
-    await installPackage(project);
+    await installPackage(stack.project);
     await timed(t, "pulumi up", () => expectRestarts(stack, {}));
     await timed(t, "the rebuild", () =>
       until("the collections are rebuilt", 900_000, async () => {

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { ensureEngine } from "../../toolchain/installer/provide.mjs";
 import { weaviateTool } from "../../toolchain/installer/workloads/vectors/engine.mjs";
-import { listProcesses } from "../procedures/cluster.ts";
+import { listProcesses } from "../procedures/processes.ts";
 import { run } from "../support/command.ts";
 import { findCommands } from "../support/markdown.ts";
 import { freePortBlock } from "../support/ports.ts";

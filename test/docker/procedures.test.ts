@@ -1,0 +1,5 @@
+/** The documented procedures on Compose. */
+import { defineContainerTests } from "../procedures/suite.ts";
+import { startCompose } from "../procedures/targets/compose.ts";
+
+defineContainerTests(startCompose);

@@ -1,0 +1,192 @@
+/** The target kubernetes: members that are pods on a test cluster with one worker. */
+import assert from "node:assert/strict";
+import { glob, readFile } from "node:fs/promises";
+import { layer, mapAt } from "@quorumkit/schema";
+import { imageTargets } from "../../../toolchain/image/names.ts";
+import { type Kubernetes, startKubernetes } from "../../support/kubernetes/cluster.ts";
+import { getAddresses } from "../../support/kubernetes/network.ts";
+import { findCommands } from "../../support/markdown.ts";
+import type { Changes } from "../../support/pulumi-project.ts";
+import { readStackCluster } from "../../support/stack-files.ts";
+import type { Client } from "../../workloads/fixture.ts";
+import { bucket, bucketRegion, startBucket } from "../bucket.ts";
+import { connect, type Member } from "../cluster.ts";
+import { createOperatorProject } from "../project.ts";
+import { type Environment, Stack, type StackSettings, type Target } from "../stack.ts";
+import { getServiceOptions } from "./services.ts";
+
+/** @param getBase returns the options that a cluster of several members starts from */
+function createTarget(getBase: () => Changes): Target {
+  return async (shared): Promise<Environment> => {
+    const kubernetes = shared.adopt(await startKubernetes({ nodes: 1, images: imageTargets }), (own) => own.stop());
+    return {
+      address: kubernetes.hostAddress,
+      createStack: async (cleanup, workload, members) => {
+        const options = layer(workload, await startBucket(cleanup, kubernetes.hostAddress));
+        const project = await createOperatorProject(cleanup, { needs: ["kubernetes"] });
+        const base = members === 1 ? {} : getBase();
+        return cleanup.use(await KubernetesStack.init(kubernetes, { project, options, members }, base));
+      },
+    };
+  };
+}
+
+export const startKubernetesTarget = createTarget(() => ({}));
+
+/** Clusters of several members are the stack prod-us-west, before its standby regions exist. */
+export const startFirstRegion = createTarget(() => {
+  const production = readStackCluster("prod-us-west", { regions: true });
+  const [west = {}, ...standbys] = mapAt(production, "regions")["list"] as Changes[];
+  const list = [layer(west, { machines: { region: bucketRegion }, backups: { bucket } }), ...standbys];
+  return layer(production, { regions: { list, secret: "the-secret-that-the-regions-of-this-test-share" } });
+});
+
+/** The members' addresses are taken from the end of the range, and the test cluster assigns others from its start. */
+let lastAddress = 255;
+
+class KubernetesStack extends Stack {
+  readonly #kubernetes: Kubernetes;
+  #address: string | undefined;
+  /** If all disks are lost, the pods restart as an empty cluster. Clients must not write to it before the restore. */
+  #isLost = false;
+
+  private constructor(kubernetes: Kubernetes, settings: StackSettings) {
+    super(settings);
+    this.#kubernetes = kubernetes;
+  }
+
+  static async init(kubernetes: Kubernetes, settings: StackSettings, base: Changes = {}): Promise<KubernetesStack> {
+    const stack = new KubernetesStack(kubernetes, settings);
+    const own = {
+      target: {
+        kind: "kubernetes",
+        kubernetes: {
+          kubeconfig: kubernetes.kubeconfig,
+          storage_class: "standard",
+          balancers: 1,
+          keep_data: stack.name === "prod",
+          scheduling: { spread: "preferred" },
+          network_policies: { egress_networks: [`${kubernetes.hostAddress}/32`] },
+        },
+      },
+      // The members share two CPUs.
+      resources: { requests: { cpu: "100m", memory: "256Mi" } },
+    };
+    await stack.create(settings.members, layer(base, getServiceOptions(settings), own));
+    await stack.editConfig({ "kubernetes:enableConfigMapMutable": true, "kubernetes:enableSecretMutable": true });
+    return stack;
+  }
+
+  #kubectl(...args: string[]): Promise<string> {
+    return this.#kubernetes.kubectl("--namespace", this.clusterName, ...args);
+  }
+
+  override get clients(): Client[] {
+    return this.#address === undefined || this.#isLost ? [] : [connect({ url: this.#address })];
+  }
+
+  protected resize(members: number): Promise<Changes> {
+    const { loadBalancer } = getAddresses(this.#kubernetes.index);
+    const create = (index: number): Member => ({
+      id: `${this.clusterName}-${index + 1}`,
+      url: `http://${loadBalancer(--lastAddress)}:8080`,
+    });
+    this.members = Array.from({ length: members }, (_, index) => this.members[index] ?? create(index));
+    return Promise.resolve({ members });
+  }
+
+  override async deploy(commands: string): Promise<void> {
+    await super.deploy(commands);
+    await this.#exposeMembers();
+    this.#address = (await this.project.run("pulumi", "stack", "output", "address", "--stack", this.name)).trim();
+    this.#isLost = false;
+  }
+
+  /** Gives each member an address that this host reaches, and that survives the replacement of its pod. */
+  #exposeMembers(): Promise<void> {
+    const namespace = this.clusterName;
+    const services = this.members.map(({ id, url }) => ({
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { name: `test-${id}`, namespace },
+      spec: {
+        type: "LoadBalancer",
+        loadBalancerIP: new URL(url).hostname,
+        selector: { "statefulset.kubernetes.io/pod-name": id },
+        publishNotReadyAddresses: true,
+        ports: [{ port: 8080 }],
+      },
+    }));
+    return this.#kubernetes.apply(services);
+  }
+
+  initClone(): Promise<Stack> {
+    const settings = { project: this.project, name: "clone", options: this.options, members: 1 } as const;
+    return KubernetesStack.init(this.#kubernetes, settings);
+  }
+
+  /** Deletes pods without a graceful shutdown: a stopped process ignores SIGTERM, so the kubelet kills it. */
+  async #crash(members: readonly Member[]): Promise<void> {
+    const pods = members.map(({ id }) => id);
+    const listed = await this.#kubectl(
+      "get",
+      "pods",
+      ...pods,
+      "--output",
+      "jsonpath={..containerStatuses[*].containerID}",
+    );
+    const containers = listed.match(/[\da-f]{64}/g) ?? assert.fail(`${pods.join(", ")} have no containers`);
+    for await (const file of glob("/proc/[0-9]*/cgroup")) {
+      const groups = await readFile(file, "utf8").catch(() => "");
+      if (containers.some((id) => groups.includes(id))) process.kill(Number(file.split("/")[2]), "SIGSTOP");
+    }
+    await this.#kubectl("delete", "pods", ...pods, "--grace-period=1");
+  }
+
+  /** The StatefulSet restarts the members at once, on new volumes. */
+  async destroyDisks(members: readonly Member[]): Promise<void> {
+    this.#isLost = members.length === this.members.length;
+    await this.#kubectl("delete", "pvc", ...members.map(({ id }) => `data-${id}`), "--wait=false");
+    await this.#crash(members);
+  }
+
+  findIncarnation({ id }: Member): Promise<string> {
+    return this.#kubectl("get", "pod", id, "--output", "jsonpath={.metadata.uid}");
+  }
+
+  restart(): Promise<void> {
+    return this.#crash(this.members);
+  }
+
+  /** A member with an empty volume rejoins automatically. */
+  replace(lost: Member): Promise<void> {
+    return this.waitUntilRejoined(lost);
+  }
+
+  override async restoreAfterTotalLoss(from: string): Promise<void> {
+    await this.restoreFrom(from, findCommands("restore", "pulumi destroy --stack prod"));
+    await this.saveBackupPassword();
+  }
+
+  override async restoreInPlace(restorePoint?: string): Promise<void> {
+    await super.restoreInPlace(restorePoint);
+    this.#isLost = false;
+  }
+
+  protected async readLogs(): Promise<Map<string, string>> {
+    const logs = new Map([["objects", await this.#kubectl("get", "pods,pvc,services,events", "--output", "wide")]]);
+    for (const pod of (await this.#kubectl("get", "pods", "--output", "name")).split("\n").filter(Boolean)) {
+      const args = ["--namespace", this.clusterName, "logs", "--all-containers", pod];
+      logs.set(pod.replace("pod/", ""), (await this.#kubernetes.tryKubectl(args)).stdout);
+    }
+    return logs;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const policies = "validatingadmissionpolicies,validatingadmissionpolicybindings";
+    await this.#kubectl("delete", policies, "--selector", `app.kubernetes.io/instance=${this.clusterName}`);
+    await this.#kubectl("delete", "statefulsets,deployments", "--all");
+    await this.#kubectl("delete", "pods", "--all", "--grace-period=1", "--wait=false");
+    await this.#kubectl("delete", "namespace", this.clusterName, "--ignore-not-found");
+  }
+}
