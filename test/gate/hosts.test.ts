@@ -1,0 +1,4 @@
+import { startHosts } from "../procedures/targets/hosts.ts";
+import { defineGate } from "./gate.ts";
+
+defineGate("hosts", startHosts);

@@ -1,0 +1,4 @@
+import { startSingleNode } from "../procedures/targets/single-node.ts";
+import { defineGate } from "./gate.ts";
+
+defineGate("single-node", startSingleNode);
