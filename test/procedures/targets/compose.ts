@@ -80,8 +80,8 @@ class ComposeStack extends Stack {
     const containers = members.map((member) => this.#getContainer(member));
     await this.#docker.docker("kill", ...containers);
     for (const container of containers) {
-      const options = ["--rm", "--network", "none", "--volumes-from", container, "--entrypoint", "find"];
-      await this.#docker.docker("run", ...options, nodeImage, "/var/lib/quorumkit", "-mindepth", "1", "-delete");
+      const options = ["--rm", "--network", "none", "--volumes-from", container, "--workdir", "/var/lib/quorumkit"];
+      await this.#docker.docker("run", ...options, "--entrypoint", "sh", nodeImage, "-c", "rm -rf ./* ./.[!.]*");
     }
   }
 
@@ -104,8 +104,10 @@ class ComposeStack extends Stack {
   /** Returns the names of the cluster's containers, networks or volumes. */
   async #list(kind: "container" | "network" | "volume"): Promise<string[]> {
     const format = kind === "container" ? ["--all", "--format", "{{.Names}}"] : ["--format", "{{.Name}}"];
-    const filter = `name=^${this.name}-${this.clusterName}`;
-    return (await this.#docker.docker(kind, "ls", "--filter", filter, ...format)).split("\n").filter(Boolean);
+    // Volumes have no labels.
+    const filter = kind === "volume" ? `name=^${this.name}-${this.clusterName}` : `label=quorumkit.cluster=${this.clusterName}`;
+    const listed = await this.#docker.docker(kind, "ls", "--filter", filter, ...format);
+    return listed.split("\n").filter(Boolean);
   }
 
   protected async readLogs(): Promise<Map<string, string>> {

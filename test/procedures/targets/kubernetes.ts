@@ -117,7 +117,17 @@ class KubernetesStack extends Stack {
         ports: [{ port: 8080 }],
       },
     }));
-    return this.#kubernetes.apply(services);
+    const cidr = `${getAddresses(this.#kubernetes.index).controlPlane}/32`;
+    const policy = {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "NetworkPolicy",
+      metadata: { name: "test-members", namespace },
+      spec: {
+        podSelector: { matchLabels: { "app.kubernetes.io/component": "node" } },
+        ingress: [{ from: [{ ipBlock: { cidr } }], ports: [{ port: 8080 }] }],
+      },
+    };
+    return this.#kubernetes.apply([...services, policy]);
   }
 
   initClone(): Promise<Stack> {
@@ -185,8 +195,9 @@ class KubernetesStack extends Stack {
   async [Symbol.asyncDispose](): Promise<void> {
     const policies = "validatingadmissionpolicies,validatingadmissionpolicybindings";
     await this.#kubectl("delete", policies, "--selector", `app.kubernetes.io/instance=${this.clusterName}`);
-    await this.#kubectl("delete", "statefulsets,deployments", "--all");
-    await this.#kubectl("delete", "pods", "--all", "--grace-period=1", "--wait=false");
+    // Otherwise the load balancer's pods would drain for minutes.
+    await this.#kubectl("delete", "statefulsets,deployments,replicasets", "--all", "--cascade=orphan");
+    await this.#kubectl("delete", "pods", "--all", "--grace-period=1");
     await this.#kubectl("delete", "namespace", this.clusterName, "--ignore-not-found");
   }
 }
