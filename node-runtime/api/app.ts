@@ -12,7 +12,7 @@ import { acceptConnectionsFirst } from "../http/accept-first.ts";
 import { admitConfinedKeys } from "../http/access/principal-limits.ts";
 import { trackSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
-import { registerLoadShedding } from "../http/deadlines.ts";
+import { ConnectionLimiter } from "../http/connection-limiter.ts";
 import { registerDestructiveRouteChecks } from "../http/destructive-routes.ts";
 import { handleClientError, registerErrorHandlers, sendProblem, toProblem } from "../http/error-handlers.ts";
 import { acceptJson, acceptJsonFromCurl } from "../http/json-body.ts";
@@ -36,6 +36,7 @@ import { heapSnapshotRoutes } from "./heap-snapshot.ts";
 import { keyValueRoutes } from "./key-value/routes.ts";
 import { watchRoutes } from "./key-value/watch-routes.ts";
 import { loadRoutes } from "./load.ts";
+import { registerLoadShedding } from "./load-shedding.ts";
 import { loginRoutes } from "./login.ts";
 import { registerOpenApi } from "./openapi.ts";
 import { p2pRoutes } from "./p2p.ts";
@@ -70,7 +71,7 @@ const zodCompilers = { buildValidator: () => validatorCompiler, buildSerializer:
 
 /** Builds the app. `serverFactory` creates its HTTP or HTTPS server; the default is plain HTTP. */
 export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFactory): Promise<FastifyInstance> {
-  const { api } = deps.config.current;
+  const { api, network } = deps.config.current;
   const proxies = new TrustedProxies(api.trustedProxies, deps.now);
   deps.config.subscribe(() => {
     proxies.configure(deps.config.current.api.trustedProxies);
@@ -103,10 +104,12 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerAliases(app);
   registerTrustedProxies(app, proxies);
   deps.tracing?.traceRequests(app);
-  registerRequestHooks(app, deps);
+  const connections = new ConnectionLimiter(network.maxConcurrentConnections);
+  connections.watch(app.server);
+  registerRequestHooks(app, deps, connections);
   registerDestructiveRouteChecks(app);
   trackSlowRequests(app, deps.slowRequests);
-  registerLoadShedding(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
+  registerLoadShedding(app, deps, connections);
   acceptConnectionsFirst(app);
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);

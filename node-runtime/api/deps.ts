@@ -56,7 +56,7 @@ export interface AppDeps {
   configFile: ConfigFiles | undefined;
   log: Logger;
   state: NodeState;
-  loop: Pick<EventLoopMonitor, "delay" | "recentDelayMilliseconds" | "stuck">;
+  loop: Pick<EventLoopMonitor, "delay" | "onSample" | "stuck">;
   /** Overrides the event loop lag (in milliseconds) that load shedding uses. */
   pressure?: (() => number) | undefined;
   /** The Raft term. On a single node, the number of starts on this data. */

@@ -37,7 +37,7 @@ async function createStubNode(
   const store = new Proxy({} as Store, {
     get: (_target, name) => (name === "limits" ? storeLimits : name === "status" ? status : undefined),
   });
-  const app = await buildApp({ ...node.deps, loop: { ...loop, recentDelayMilliseconds: 0 } });
+  const app = await buildApp({ ...node.deps, loop: { ...loop, onSample: () => undefined } });
   const get = async (path: string) => {
     const response = await app.inject(path);
     return { status: response.statusCode, body: JSON.parse(response.body) as { reasons: string[]; status?: string } };

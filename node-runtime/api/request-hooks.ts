@@ -5,7 +5,8 @@ import { allowSignedRequests } from "../cluster/peer-auth/peer-authenticator.ts"
 import { getRouteAccess } from "../http/access/guard.ts";
 import { OpenRequests } from "../http/access/open-requests.ts";
 import { ActiveRequests } from "../http/active-requests.ts";
-import { ConnectionLimiter } from "../http/connection-limiter.ts";
+import { getRouteCapacity } from "../http/capacity.ts";
+import type { ConnectionLimiter } from "../http/connection-limiter.ts";
 import { Deadlines, provideClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, retryLater, type ProblemCode } from "../http/problem.ts";
 import { requestIdHeader } from "../http/request.ts";
@@ -13,10 +14,9 @@ import { RequestAdmission } from "./request-admission.ts";
 import type { AppDeps } from "./deps.ts";
 
 /** Adds the hook that every request passes through. This is the hot path: avoid promises and allocations. */
-export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void {
+export function registerRequestHooks(app: FastifyInstance, deps: AppDeps, connections: ConnectionLimiter): void {
   const { meter, load, state } = deps;
   const deadlines = new Deadlines(app, parseDuration(deps.config.current.api.requestTimeout));
-  const connections = new ConnectionLimiter(deps.config.current.network.maxConcurrentConnections);
   const open = new OpenRequests(deps.guard, deps.now);
   const admission = new RequestAdmission(deps, open, connections);
   const active = new ActiveRequests();
@@ -88,8 +88,9 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
 function prepareRoute(route: RouteOptions, deps: AppDeps): void {
   const access = getRouteAccess(route.url, route.config?.access);
   const { waits, untimed } = route.config ?? {};
+  const capacity = getRouteCapacity(route.url, { ...route.config, access });
   // A model response in progress may finish. A request that only waits for an event ends with its credential.
-  route.config = { ...route.config, access, endsOnRevocation: waits === true && untimed !== true };
+  route.config = { ...route.config, access, capacity, endsOnRevocation: waits === true && untimed !== true };
   if ([route.method].flat().includes("POST") && untimed !== true) {
     route.onRequest = [
       (request, reply, done) => {

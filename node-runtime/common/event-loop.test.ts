@@ -13,16 +13,17 @@ test("detects a stall even if the sample is taken before the histogram records i
   assert.deepEqual(monitor.delay, { meanMilliseconds: 5_480, maximumMilliseconds: 5_460 });
 });
 
-test("the recent delay ignores a single stall, and reports consecutive ones", (t) => {
+test("each sample has the mean delay since the previous one", (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
   t.mock.timers.enable({ apis: ["setInterval"] });
   const monitor = new EventLoopMonitor();
-  const delays = [3_020, 2_020, 20, 4_020].map((milliseconds) => {
+  const delays: number[] = [];
+  monitor.onSample((delay) => delays.push(delay));
+  for (const milliseconds of [3_020, 2_020, 20, 4_020]) {
     now += milliseconds;
     t.mock.timers.tick(1_000);
-    return monitor.recentDelayMilliseconds;
-  });
+  }
   monitor.stop();
-  assert.deepEqual(delays, [0, 2_000, 0, 0]);
+  assert.deepEqual(delays, [3_000, 2_000, 0, 4_000]);
 });

@@ -18,8 +18,7 @@ export class EventLoopMonitor {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMilliseconds });
   readonly #timer: NodeJS.Timeout;
   #latest: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
-  /** The mean delays of the last two samples. */
-  #recentDelays: [number, number] = [0, 0];
+  readonly #listeners: ((meanMilliseconds: number) => void)[] = [];
   #windowStartedAt = performance.now();
   #sampledAt = performance.now();
   /** The histogram's iteration count at the last sample. */
@@ -37,13 +36,13 @@ export class EventLoopMonitor {
     return this.#latest;
   }
 
-  /** The lower mean delay of the last two samples. A single stall, such as loading a module, is over when it is measured. */
-  get recentDelayMilliseconds(): number {
-    return Math.min(...this.#recentDelays);
-  }
-
   get stuck(): boolean {
     return this.#latest.meanMilliseconds >= stuckMilliseconds;
+  }
+
+  /** Calls the listener about once a second, with the mean delay since the previous call. */
+  onSample(listener: (meanMilliseconds: number) => void): void {
+    this.#listeners.push(listener);
   }
 
   stop(): void {
@@ -54,7 +53,8 @@ export class EventLoopMonitor {
   #sample(): void {
     const now = performance.now();
     const iterations = this.#histogram.count;
-    this.#recentDelays = [this.#recentDelays[1], meanDelay(now - this.#sampledAt, iterations - this.#iterations)];
+    const delay = meanDelay(now - this.#sampledAt, iterations - this.#iterations);
+    for (const listener of this.#listeners) listener(delay);
     [this.#sampledAt, this.#iterations] = [now, iterations];
     if (now - this.#windowStartedAt < windowMilliseconds - sampleMilliseconds / 2) return;
     this.#closeWindow(now - this.#windowStartedAt);

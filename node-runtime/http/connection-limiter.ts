@@ -1,9 +1,10 @@
 /**
  * Connections reserved for probes, admins and other nodes regardless of client load, because a node that fails its health
  * check is restarted. A connection's purpose is unknown until its request arrives, so the server accepts more than
- * network.max_concurrent_connections and closes each extra connection after one response.
+ * network.max_concurrent_connections and closes each extra connection after one response. If those are used up too, a new
+ * connection displaces the oldest one that has not proven to be an admin's or a node's.
  */
-import { Socket } from "node:net";
+import { type Server, Socket } from "node:net";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { ApiProblem } from "./problem.ts";
 
@@ -22,6 +23,8 @@ export function tooManyOpen(detail: string): ApiProblem {
 export class ConnectionLimiter {
   readonly #limit: number;
   readonly #persistent = new Set<Socket>();
+  /** The connections that a new one may displace, oldest first, by {@link identify}. */
+  readonly #displaceable = new Map<string, Socket>();
 
   /** Only a count, because a Set would promote every request to the old generation: see common/in-flight.ts. */
   #longLived = 0;
@@ -31,6 +34,29 @@ export class ConnectionLimiter {
 
   constructor(limit: number) {
     this.#limit = limit;
+  }
+
+  /** Keeps one of the server's connections free, so that idle or slow clients cannot lock out admins and probes. */
+  watch(server: Server): void {
+    const open = new Set<Socket>();
+    server.on("connection", (socket) => {
+      const id = identify(socket);
+      open.add(socket);
+      this.#displaceable.set(id, socket);
+      socket.once("close", () => {
+        open.delete(socket);
+        if (this.#displaceable.get(id) === socket) this.#displaceable.delete(id);
+      });
+      if (open.size <= this.#limit + reservedConnections) return;
+      const [oldestId, oldest] = this.#displaceable.entries().next().value ?? [id, socket];
+      this.#displaceable.delete(oldestId);
+      oldest.destroy();
+    });
+  }
+
+  /** Keeps the request's connection from being displaced. */
+  protect({ raw }: FastifyRequest): void {
+    this.#displaceable.delete(identify(raw.socket));
   }
 
   /**
@@ -61,18 +87,30 @@ export class ConnectionLimiter {
 
   /** @throws ApiProblem `overloaded` if only reserved connections are left and the request may not use them */
   admit(request: FastifyRequest, reply: FastifyReply): void {
-    const { socket } = request.raw;
-    // An injected request has no socket.
-    if (this.#persistent.has(socket) || !(socket instanceof Socket) || socket.destroyed) return;
-    if (this.#persistent.size < this.#limit) {
-      this.#persistent.add(socket);
-      socket.once("close", () => this.#persistent.delete(socket));
-      return;
-    }
+    const rejection = this.admitClient(request);
+    if (rejection === undefined) return;
     // Set on the raw response, because some routes bypass Fastify.
     reply.raw.setHeader("connection", "close");
-    const { always, access, peers, waits, rateLimit } = request.routeOptions.config;
-    if (waits !== true && (always === true || access === "admin" || peers === true || rateLimit === "exempt")) return;
-    throw tooManyOpen(`too many connections: the limit is ${this.#limit} (network.max_concurrent_connections)`);
+    const { capacity = "client" } = request.routeOptions.config;
+    if (capacity === "client") throw rejection;
   }
+
+  /** Makes the request's connection one of the clients' connections. Returns the error if none is left. Idempotent. */
+  admitClient(request: FastifyRequest): ApiProblem | undefined {
+    const { socket } = request.raw;
+    // An injected request has no socket.
+    if (this.#persistent.has(socket) || !(socket instanceof Socket) || socket.destroyed) return undefined;
+    if (this.#persistent.size >= this.#limit) {
+      return tooManyOpen(`too many connections: the limit is ${this.#limit} (network.max_concurrent_connections)`);
+    }
+    this.#persistent.add(socket);
+    this.protect(request);
+    socket.once("close", () => this.#persistent.delete(socket));
+    return undefined;
+  }
+}
+
+/** With TLS, a request's socket is not the object that the server has accepted. */
+function identify({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
 }

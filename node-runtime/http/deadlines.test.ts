@@ -3,7 +3,7 @@ import { request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import fastify from "fastify";
-import { Deadlines, provideClientSignal, registerLoadShedding } from "./deadlines.ts";
+import { Deadlines, provideClientSignal } from "./deadlines.ts";
 import { registerErrorHandlers } from "./error-handlers.ts";
 
 test("the signal of a POST aborts when the client disconnects, not when its body has been read", async (t) => {
@@ -59,21 +59,4 @@ test("a request that times out gets 504, and a fast one gets its response", asyn
   assert.equal(never.statusCode, 504);
   assert.equal(never.json<{ code: string }>().code, "deadline-exceeded");
   assert.deepEqual(soon.json(), { answered: true });
-});
-
-test("while the event loop lags, new requests get 503 but probes do not", async (t) => {
-  const app = fastify();
-  t.after(() => app.close());
-  registerErrorHandlers(app);
-  let delay = 1_000;
-  registerLoadShedding(app, () => delay);
-  app.get("/work", () => ({}));
-  app.get("/probe", { config: { always: true } }, () => ({}));
-  assert.equal((await app.inject("/work")).statusCode, 200);
-  delay = 1_001;
-  const work = await app.inject("/work");
-  assert.equal(work.statusCode, 503);
-  assert.equal(work.headers["retry-after"], "2");
-  assert.equal(work.json<{ code: string }>().code, "overloaded");
-  assert.equal((await app.inject("/probe")).statusCode, 200);
 });

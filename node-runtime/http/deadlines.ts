@@ -5,7 +5,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
 import { onTerminate, terminateRequest } from "./access/open-requests.ts";
-import { ApiProblem, retryLater } from "./problem.ts";
+import { ApiProblem } from "./problem.ts";
 
 const sweepIntervalMs = 1_000;
 
@@ -93,24 +93,4 @@ export function createClientSignal(reply: FastifyReply): AbortSignal {
   if (raw.closed) abortIfUnfinished();
   else raw.once("close", abortIfUnfinished);
   return controller.signal;
-}
-
-/** Mean delay of the event loop, in milliseconds, above which the node counts as overloaded. */
-const maximumDelay = 1_000;
-
-/**
- * Responds with 503 while the node is overloaded, so that accepted requests can finish. Routes with `config.always` are
- * exempt.
- * @param delay returns the event loop lag in milliseconds
- */
-export function registerLoadShedding(app: FastifyInstance, delay: () => number): void {
-  app.addHook("onRequest", (request, _reply, done) => {
-    const accepted = delay() <= maximumDelay || isExemptFromShedding(request);
-    if (accepted) done();
-    else done(retryLater("overloaded", "the node is overloaded; try again later", 2));
-  });
-}
-
-function isExemptFromShedding({ routeOptions: { config } }: FastifyRequest): boolean {
-  return config.always === true || config.rateLimit === "exempt";
 }

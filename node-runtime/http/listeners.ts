@@ -58,7 +58,8 @@ export function createServerFactory(
         ? createServer(options, listener)
         : // An HTTPS server implements the whole interface of the HTTP server that Fastify expects.
           (createHttpsServer(config, certificates, options, listener) as unknown as Server);
-    server.maxConnections = network.maxConcurrentConnections + reservedConnections;
+    // The connection limiter needs to see the connection that exceeds its limit, to close an older one.
+    server.maxConnections = network.maxConcurrentConnections + reservedConnections + 1;
     // Reading the address caches it, so the audit log still has it after the client disconnects.
     server.on(certificates === undefined ? "connection" : "secureConnection", (socket: Socket) => socket.remoteAddress);
     return server;

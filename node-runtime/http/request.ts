@@ -8,11 +8,14 @@ import type { Span } from "../common/spans.ts";
 import type { PrincipalLimits } from "./access/principal-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
 import type { Access } from "./access/permissions.ts";
+import type { Capacity } from "./capacity.ts";
 
 declare module "fastify" {
   interface FastifyContextConfig {
     /** The access level that a caller needs. Default: `data`. */
     access?: Access;
+    /** Whether the route is served under overload. Set by the request hooks. */
+    capacity?: Capacity;
     /** An endless response. It is neither timed nor counted as in flight. */
     stream?: boolean;
     /** A long poll. Its duration does not reflect the node's latency. */

@@ -12,6 +12,7 @@ import { Guard } from "../../../http/access/guard.ts";
 import { Quotas } from "../../../http/access/quotas.ts";
 import type { AppDeps } from "../../../api/deps.ts";
 import { registerRequestHooks } from "../../../api/request-hooks.ts";
+import { ConnectionLimiter } from "../../../http/connection-limiter.ts";
 import { registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { getRequestId, createRequestLogger } from "../../../http/request.ts";
 import { Metrics } from "../../../metrics/metrics.ts";
@@ -296,7 +297,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     audit: new AuditLog({ nodeId, settings: () => config.security.audit, log, now }),
     formation: { authenticator: new PeerAuthenticator(signer, now) },
   };
-  registerRequestHooks(app, deps as unknown as AppDeps);
+  registerRequestHooks(app, deps as unknown as AppDeps, new ConnectionLimiter(config.network.maxConcurrentConnections));
   const fleet = testFleet(options.backends);
   const scheduler = testScheduler(fleet);
   const loads: Gateway["loads"] = [];
