@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { run } from "../../test/support/command.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../../test/support/running-cluster.ts";
-import { callWithRetry } from "../node/testing/in-process-node.ts";
+import { call } from "../node/testing/in-process-node.ts";
 
 const token = "the-admin-token-of-this-test";
 const headers = { authorization: `Bearer ${token}` };
@@ -23,12 +23,9 @@ test("go tool pprof reads the profiles, and only the admin token gets a heap sna
     await setup.remove();
   });
   for (const path of ["", "profile", "heap", "goroutine"])
-    assert.equal((await callWithRetry(url, `/debug/pprof/${path}`)).status, 401);
-  assert.match(
-    JSON.stringify((await callWithRetry(url, "/debug/pprof/", { headers })).body),
-    /profile.*heap.*heapsnapshot/,
-  );
-  const goroutine = await callWithRetry(url, "/debug/pprof/goroutine", { headers });
+    assert.equal((await call(url, `/debug/pprof/${path}`)).status, 401);
+  assert.match(JSON.stringify((await call(url, "/debug/pprof/", { headers })).body), /profile.*heap.*heapsnapshot/);
+  const goroutine = await call(url, "/debug/pprof/goroutine", { headers });
   assert.equal(goroutine.status, 404);
   assert.match(String(goroutine.body["detail"]), /has no goroutines/);
 
@@ -39,7 +36,7 @@ test("go tool pprof reads the profiles, and only the admin token gets a heap sna
     const state = { isDone: false };
     const recording = fetch(`${url}/debug/pprof/${kind}?seconds=2`, { headers }).finally(() => (state.isDone = true));
     while (!state.isDone)
-      await callWithRetry(url, "/api/v1/tasks", { method: "POST", headers, body: { type: "a", payload: 1 } });
+      await call(url, "/api/v1/tasks", { method: "POST", headers, body: { type: "a", payload: 1 } });
     const file = join(directory, `${kind}.prof`);
     await writeFile(file, await (await recording).bytes());
     const top = await run("go", ["tool", "pprof", "-top", "-nodecount=12", file]);
@@ -58,7 +55,7 @@ test("go tool pprof reads the profiles, and only the admin token gets a heap sna
   t.diagnostic(JSON.stringify(record));
   assert.equal(dirname(dirname(String(record["path"]))), temporary);
   assert.deepEqual(await readdir(temporary), []);
-  assert.equal((await callWithRetry(url, "/api/v1/kv/after", { method: "PUT", headers, body: 1 })).status, 200);
+  assert.equal((await call(url, "/api/v1/kv/after", { method: "PUT", headers, body: 1 })).status, 200);
 });
 
 test("the leader takes a heap snapshot only if forced, and stays the leader", async (t) => {

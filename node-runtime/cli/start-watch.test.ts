@@ -29,12 +29,7 @@ test("reloads a changed file out of several, and logs a rejected change once", a
   const node = await startNodeProcess(t, cold, {}, { args: ["--config", hot, "--watch"] });
   const url = `http://127.0.0.1:${port}`;
   const config = async () => (await call(url, "/api/v1/ready")).body["config"] as ConfigPart;
-  // On a busy host, a node briefly sheds requests after it starts.
-  let shown = await call(url, "/api/v1/config");
-  await until(async () => {
-    if (shown.status === 503) shown = await call(url, "/api/v1/config");
-    return shown.status !== 503;
-  });
+  const shown = await call(url, "/api/v1/config");
   assert.deepEqual(shown.body["file"], [cold, hot], JSON.stringify(shown));
   assert.equal((await config()).generation, 1);
 

@@ -10,7 +10,7 @@ import { createNodeSetup, spawnNode } from "../../test/support/running-cluster.t
 import { until } from "../../test/support/until.ts";
 import { createPool, getDefaultNetwork } from "../common/connections.ts";
 import { tagEntry } from "../workloads/inference/fleet/testing/fixtures.ts";
-import { callWithRetry } from "./testing/in-process-node.ts";
+import { call } from "./testing/in-process-node.ts";
 
 async function start(t: TestContext, config: Record<string, unknown>): Promise<string> {
   const setup = await createNodeSetup(config);
@@ -49,7 +49,7 @@ async function startGateway(t: TestContext, pool: object) {
   await until(
     "the model",
     60_000,
-    async () => JSON.stringify((await callWithRetry(url, "/api/tags")).body).includes("m:1") || undefined,
+    async () => JSON.stringify((await call(url, "/api/tags")).body).includes("m:1") || undefined,
   );
   const generate = async (milliseconds: number): Promise<void> => {
     const body = JSON.stringify({ model: "m:1", prompt: String(milliseconds) });
@@ -99,7 +99,7 @@ async function embed(t: TestContext, origin: string, network: object): Promise<s
   const vectors = { dimension: 2, embedding: { url: `${origin}/v1`, model: "m" } };
   const url = await start(t, { system: "grape", vectors, network });
   const documents = [{ id: "a", content: "a" }];
-  const { status, body } = await callWithRetry(url, "/api/v1/documents/batch", { method: "POST", body: { documents } });
+  const { status, body } = await call(url, "/api/v1/documents/batch", { method: "POST", body: { documents } });
   assert.equal(status, 502, JSON.stringify(body));
   return String(body["detail"]);
 }

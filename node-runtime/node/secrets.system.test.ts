@@ -7,7 +7,6 @@ import { stringify } from "yaml";
 import { startTestProvider } from "../http/access/tokens/testing/identity-provider.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { nodeCommand } from "../../test/support/runtime.ts";
-import { until } from "../../test/support/until.ts";
 import { startNodeProcess } from "./testing/node-process.ts";
 import { findSecretFragments, secrets } from "./testing/secrets.ts";
 import { temporaryDirectory } from "./testing/in-process-node.ts";
@@ -244,15 +243,8 @@ test("no secret appears in a response, log, error or metric", { timeout: 240_000
       const url = `http://127.0.0.1:${port}`;
       const admin = { authorization: `Bearer ${secrets["security.adminToken"]}` };
 
-      const responses: string[] = [];
-      // On a busy host, a node that has just started may shed its first requests.
-      const openApi = await until("the node describes its API", 90_000, async () => {
-        const response = await fetch(`${url}/api/v1/openapi.json`, { headers: admin });
-        const text = await response.text();
-        responses.push(text);
-        if (!response.ok) throw new Error(text);
-        return text;
-      });
+      const openApi = await (await fetch(`${url}/api/v1/openapi.json`, { headers: admin })).text();
+      const responses = [openApi];
       const paths = Object.entries((JSON.parse(openApi) as OpenApi).paths).filter(([, methods]) => "get" in methods);
       assert.ok(paths.length > 20);
       for (const path of [...paths.map(([each]) => each), "/", "/nowhere"]) {

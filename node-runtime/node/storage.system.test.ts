@@ -9,7 +9,7 @@ import { until } from "../../test/support/until.ts";
 import { exists } from "../common/files.ts";
 import { createTemporaryDirectory } from "../common/temporary-files.ts";
 import { moveDataAside } from "../fault-tolerance/reconciler/actions/local-node.ts";
-import { callWithRetry, testConfig } from "./testing/in-process-node.ts";
+import { call, testConfig } from "./testing/in-process-node.ts";
 
 async function createSetup(t: TestContext): Promise<NodeSetup & { data: string; volume: string; path: string }> {
   const setup = await createNodeSetup({ cluster: { name: "test" } });
@@ -26,11 +26,11 @@ async function start(t: TestContext, setup: NodeSetup, environment: Record<strin
     ...node,
     put: async (value: string, key = "k"): Promise<void> => {
       assert.equal(
-        (await callWithRetry(setup.url, `/api/v1/kv/${key}`, { method: "PUT", body: JSON.stringify(value) })).status,
+        (await call(setup.url, `/api/v1/kv/${key}`, { method: "PUT", body: JSON.stringify(value) })).status,
         200,
       );
     },
-    get: async (): Promise<unknown> => (await callWithRetry(setup.url, "/api/v1/kv/k")).body["value"],
+    get: async (): Promise<unknown> => (await call(setup.url, "/api/v1/kv/k")).body["value"],
     stop: (signal: NodeJS.Signals = "SIGTERM") => {
       node.process.kill(signal);
       return node.ended;

@@ -1,7 +1,6 @@
 /** Writes to a node and records what it acknowledged, for verification after a crash. */
 
 import { Agent, request } from "node:http";
-import { until } from "../support/until.ts";
 
 /** The writes that must survive. */
 export class AcknowledgedWrites {
@@ -134,11 +133,8 @@ async function* listKeys(url: string, prefix: string): AsyncGenerator<ListedEntr
   }
 }
 
-/** Retries, because a node on a busy host may shed load. */
-function readPage<Page>(url: string): Promise<Page> {
-  return until(`an answer of ${url}`, 90_000, async () => {
-    const response = await fetch(url);
-    if (response.ok) return (await response.json()) as Page;
-    throw new Error(`${response.status} ${await response.text()}`);
-  });
+async function readPage<Page>(url: string): Promise<Page> {
+  const response = await fetch(url);
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
+  return (await response.json()) as Page;
 }

@@ -9,7 +9,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { createNodeSetup, type NodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
-import { until } from "../support/until.ts";
 
 const rounds = 3;
 /** One client for each entry: how long it pauses between writes, in milliseconds. */
@@ -43,9 +42,8 @@ async function write(url: string, agent: http.Agent, prefix: string, pause: numb
     const key = `${prefix}-${count}`;
     try {
       const { status, headers, code } = await put(`${url}/api/v1/kv/${key}`, agent);
-      if (status === 200) acknowledged.push(key);
-      // On a busy host, a node sheds load just after its start. Such a write is not applied.
-      else if (code !== "overloaded") return `${status} ${code}`;
+      if (status !== 200) return `${status} ${code}`;
+      acknowledged.push(key);
       ({ connection } = headers);
     } catch (error) {
       return `Connection: ${connection}, then ${(error as NodeJS.ErrnoException).code}`;
@@ -58,11 +56,9 @@ async function storedKeys(url: string): Promise<Set<string>> {
   const keys = new Set<string>();
   for (let cursor: string | null = ""; cursor !== null;) {
     const query: string = cursor === "" ? "" : `&cursor=${cursor}`;
-    const page = await until("a page of keys", 90_000, async () => {
-      const response = await fetch(`${url}/api/v1/kv?limit=1000${query}`);
-      const body = (await response.json()) as { entries: { key: string }[]; next_cursor: string | null };
-      return response.ok ? body : undefined;
-    });
+    const response = await fetch(`${url}/api/v1/kv?limit=1000${query}`);
+    assert.equal(response.status, 200);
+    const page = (await response.json()) as { entries: { key: string }[]; next_cursor: string | null };
     for (const { key } of page.entries) keys.add(key);
     cursor = page.next_cursor;
   }

@@ -11,7 +11,6 @@ import { describedSystems, openApiFile } from "../../toolchain/release/codegen/w
 import { MockOllama } from "../support/mock-ollama/server.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
-import { until } from "../support/until.ts";
 import * as data from "./examples.ts";
 import { type Examples, listOperations, type OpenApiDocument, runSchemathesis } from "./schemathesis.ts";
 
@@ -83,17 +82,12 @@ const workloads: Partial<Record<SystemName, Workload>> = {
 function createSend(url: string): data.Send {
   return async <Body>(method: string, path: string, body?: unknown) => {
     const isRaw = body === undefined || typeof body === "string";
-    // A node sheds load with 503 while its host stalls.
-    const { response, text } = await until(`${method} ${path} is served`, 60_000, async () => {
-      const response = await fetch(url + path, {
-        method,
-        headers: { authorization: `Bearer ${adminToken}`, ...(isRaw ? {} : { "content-type": "application/json" }) },
-        body: isRaw ? (body ?? null) : JSON.stringify(body),
-      });
-      const text = await response.text();
-      assert.notEqual(response.status, 503, text);
-      return { response, text };
+    const response = await fetch(url + path, {
+      method,
+      headers: { authorization: `Bearer ${adminToken}`, ...(isRaw ? {} : { "content-type": "application/json" }) },
+      body: isRaw ? (body ?? null) : JSON.stringify(body),
     });
+    const text = await response.text();
     assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
     return JSON.parse(text) as Body;
   };

@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import time
 
 import requests
 import schemathesis
@@ -16,24 +15,13 @@ schemathesis.serializer.alias("application/x-ndjson", "application/octet-stream"
 
 
 @schemathesis.hook
-def before_call(_context: HookContext, case: Case, options: dict[str, object]) -> None:
-    options["hooks"] = {"response": retry_if_overloaded}
+def before_call(_context: HookContext, case: Case, _options: dict[str, object]) -> None:
     if case.meta is None:
         return
     if case.meta.phase.name == "examples":
         remove_generated_parameters(case)
     if isinstance(case.body, dict):
         replace_disruptive_values(case)
-
-
-def retry_if_overloaded(response: requests.Response, **options: object) -> requests.Response:
-    """A node sheds load while its host stalls, and after a heap snapshot. Such a 503 says nothing about the request."""
-    for _ in range(30):
-        if response.status_code != 503 or not (response.request.method == "HEAD" or "node is overloaded" in response.text):
-            break
-        time.sleep(1)
-        response = response.connection.send(response.request, **options)
-    return response
 
 
 def remove_generated_parameters(case: Case) -> None:
@@ -73,4 +61,4 @@ def after_call(_context: HookContext, case: Case, response: Response) -> None:
         if response.status_code == 200 and case.path.endswith(suffix):
             url = response.request.url.split("?")[0].removesuffix(suffix) + opposite
             headers = {"Authorization": f"Bearer {os.environ['ADMIN_TOKEN']}"}
-            requests.post(url, headers=headers, hooks={"response": retry_if_overloaded}, timeout=60).raise_for_status()
+            requests.post(url, headers=headers, timeout=60).raise_for_status()

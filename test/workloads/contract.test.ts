@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
@@ -34,15 +33,8 @@ class TestNode {
     return node;
   }
 
-  /** Retries if a node on a busy host sheds the request, which it then has not applied. */
-  readonly client: Client = async (path, question) => {
-    const request = { timeout: 60_000, headers: { authorization: `Bearer ${token}` }, ...question };
-    for (let attempt = 1; ; attempt += 1) {
-      const response = await requestJson(this.place.url + path, request);
-      if ((response.body as { code?: unknown } | null)?.code !== "overloaded" || attempt === 20) return response;
-      await delay(500);
-    }
-  };
+  readonly client: Client = (path, question) =>
+    requestJson(this.place.url + path, { timeout: 60_000, headers: { authorization: `Bearer ${token}` }, ...question });
 
   async start(config: Record<string, unknown> = {}): Promise<SpawnedNode> {
     await this.place.write(config);

@@ -9,7 +9,7 @@ import { freePorts } from "../../../test/support/ports.ts";
 import { createCluster, createNodeSetup, launch, spawnNode } from "../../../test/support/running-cluster.ts";
 import { until } from "../../../test/support/until.ts";
 import { locateEtcd } from "../../etcd/binary.ts";
-import { callWithRetry } from "../testing/in-process-node.ts";
+import { call } from "../testing/in-process-node.ts";
 
 test("verify_peer and min_version apply to an external etcd", async (t) => {
   const setup = await createNodeSetup();
@@ -49,7 +49,7 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
   const connect = async (tls: object): Promise<string> => {
     await configure(tls);
     const node = await spawnNode(setup);
-    const { status } = await callWithRetry(setup.url, "/api/v1/kv/k", { method: "PUT", body: 1 });
+    const { status } = await call(setup.url, "/api/v1/kv/k", { method: "PUT", body: 1 });
     node.process.kill("SIGTERM");
     await node.ended;
     assert.equal(status, 200);
@@ -63,7 +63,7 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
     const node = launch(setup);
     try {
       await until(`a failure like ${String(reason)}`, 60_000, async () => {
-        const { status, body } = await callWithRetry(setup.url, "/api/v1/ready");
+        const { status, body } = await call(setup.url, "/api/v1/ready");
         return (status === 503 && reason.test(JSON.stringify(body["reasons"]))) || undefined;
       });
     } finally {

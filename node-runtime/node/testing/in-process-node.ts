@@ -4,7 +4,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import pino, { type Logger } from "pino";
 import { startNode, type RunningNode } from "../start.ts";
@@ -72,8 +71,6 @@ export async function startTestNode(
   const node = await startNode(testConfig(dataDirectory, overrides), {
     log,
     ports: { api: 0, tls: 0, metrics: 0 },
-    // Otherwise the node would shed requests on a busy host.
-    pressure: () => 0,
     // Tests leave idle connections open, and should not wait for them.
     idleGraceMilliseconds: 0,
     ...options,
@@ -108,13 +105,4 @@ export async function call(
     headers: response.headers,
     body: isJson ? (JSON.parse(text) as Record<string, unknown>) : {},
   };
-}
-
-/** Like {@link call}, for a node in its own process, which sheds requests if the host is busy. */
-export async function callWithRetry(...request: Parameters<typeof call>): Promise<TestResponse> {
-  for (;;) {
-    const response = await call(...request);
-    if (response.body["code"] !== "overloaded") return response;
-    await delay(100);
-  }
 }
