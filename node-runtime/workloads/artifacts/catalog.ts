@@ -79,7 +79,7 @@ export class Catalog {
   }
 
   /**
-   * Stores the manifest and moves its tags in one transaction.
+   * Stores the manifest and moves its tags in one transaction. The caller holds a push lease.
    * @throws ApiProblem, StoreError
    */
   async push(name: string, push: ManifestPush): Promise<Pushed> {
@@ -94,7 +94,7 @@ export class Catalog {
     // Checked twice, so that a rejected manifest is not stored.
     const references = push.isCache ? [] : manifest.references;
     const checkTags = (): Promise<void> => this.#checkMove(name, tags, digest, condition);
-    await Promise.all([checkTags(), this.#requireAll(name, references)]);
+    await Promise.all([checkTags(), this.#requireAll(name, references), this.#renewAll(name, references)]);
     await uploads.copyInherited(
       name,
       manifest.references.map((reference) => reference.digest),
@@ -302,9 +302,25 @@ export class Catalog {
       if (found.size !== size)
         throw artifactProblem("invalid-manifest", `${digest} has ${found.size} bytes, not ${size}`);
     };
-    for (let start = 0; start < references.length; start += concurrentReads) {
-      await Promise.all(references.slice(start, start + concurrentReads).map(require));
-    }
+    await forEachReference(references, require);
+  }
+
+  /** A push lease does not protect a link whose grace period has already ended. */
+  async #renewAll(name: string, references: readonly Reference[]): Promise<void> {
+    const { store, links } = this.#deps;
+    await forEachReference(references, async ({ digest }) => {
+      const link = await read(store, keys.link(name, digest));
+      if (link !== undefined) await links.renew(link);
+    });
+  }
+}
+
+async function forEachReference(
+  references: readonly Reference[],
+  visit: (reference: Reference) => Promise<void>,
+): Promise<void> {
+  for (let start = 0; start < references.length; start += concurrentReads) {
+    await Promise.all(references.slice(start, start + concurrentReads).map(visit));
   }
 }
 

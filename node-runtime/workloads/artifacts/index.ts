@@ -30,6 +30,7 @@ import { createManagedFiles } from "./maintenance/backup.ts";
 import { Collector } from "./maintenance/collector.ts";
 import { DownloadLeases } from "./maintenance/download-leases.ts";
 import { drainMember } from "./maintenance/drain.ts";
+import { PushLeases } from "./maintenance/push-leases.ts";
 import { Repairer } from "./maintenance/repairer.ts";
 import { Scrubber } from "./maintenance/scrubber.ts";
 import { prepareReplica } from "./maintenance/standby.ts";
@@ -103,7 +104,8 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const storageQuotas = new StorageQuotas({ ...base, feed });
   const links = new Links({ ...base, storageQuotas });
   const uploads = new Uploads({ ...base, links, storageQuotas, admission: new Admission(base) });
-  const parts = { ...base, links, uploads, storageQuotas };
+  const pushes = new PushLeases(base);
+  const parts = { ...base, links, uploads, pushes, storageQuotas };
   const [sweeper, downloads] = [new Sweeper(base), new DownloadLeases(base)];
   const collector = new Collector({ ...parts, sweeper, downloads });
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
@@ -163,6 +165,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       });
       startLoop("recording pulls", () => links.recordDelayedPulls());
       startLoop("recording downloads", () => downloads.renew());
+      startLoop("recording pushes", () => pushes.renew());
       startLoop("garbage collection", collectIfDue);
       startLoop("deleting blocks", (signal) => sweeper.run(signal));
       if (cache !== undefined) startLoop("maintaining the cache", (signal) => cache.maintain(signal));

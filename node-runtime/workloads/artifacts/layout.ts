@@ -115,6 +115,13 @@ export interface ScrubRecord {
   readonly cursor?: string | undefined;
 }
 
+/** A request that is creating a manifest. */
+export interface PushRecord {
+  readonly nodeId: string;
+  readonly since: number;
+  readonly until: number;
+}
+
 /** A member that is about to be removed. */
 export interface DrainRecord {
   /** The node ID alone would also match the member that replaces it. */
@@ -172,6 +179,8 @@ export const keys = {
   /** The blobs that a node has been sending for a while. */
   downloads: (nodeId = ""): Key<{ readonly ids: readonly string[]; readonly until: number }> =>
     `${local}downloads/${nodeId}`,
+  pushes: `${local}pushes/` as Key<PushRecord>,
+  push: (name: string, id = ""): Key<PushRecord> => `${local}pushes/${name}@${id}`,
   /** Pulls before this time may be unknown: earlier releases did not record them, and a restore loses the latest. */
   pullsSince: `${local}pulls-since` as Key<number>,
   collectedAt: `${local}collected` as Key<number>,

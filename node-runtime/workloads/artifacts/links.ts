@@ -26,9 +26,13 @@ export class Links {
   }
 
   /** Whether a client may still rely on having been told that the blob exists. */
-  isProtected(link: LinkRecord): boolean {
-    const { settings, now } = this.#deps;
-    return now() - this.getLatestUse(link) < settings().collection.gracePeriod;
+  isProtected(link: LinkRecord, at: number): boolean {
+    return at - this.getLatestUse(link) < this.#deps.settings().collection.gracePeriod;
+  }
+
+  /** Whether the link needs no renewal yet. Concurrent pushes of a shared blob would conflict if each rewrote it. */
+  isFresh(link: LinkRecord): boolean {
+    return this.#deps.now() < this.getLatestUse(link);
   }
 
   /** Returns the latest time at which a client can have used the link. */
@@ -69,7 +73,7 @@ export class Links {
       const link = await read(store, keys.link(name, digest));
       if (link === undefined) return false;
       let { touchedAt } = link.value;
-      if (now() >= this.getLatestUse(link.value)) {
+      if (!this.isFresh(link.value)) {
         const manifest = await read(store, keys.manifest(name, digest));
         if (manifest === undefined) return false;
         touchedAt = now();
@@ -87,7 +91,7 @@ export class Links {
    */
   async renew(link: Stored<LinkRecord>): Promise<boolean> {
     const { store, now } = this.#deps;
-    if (now() < this.getLatestUse(link.value)) return true;
+    if (this.isFresh(link.value)) return true;
     const { succeeded } = await store.txn({
       compare: [unchanged(link.key, link)],
       then: [put(link.key, { ...link.value, touchedAt: now() })],
@@ -103,9 +107,10 @@ export class Links {
       const link = await read(store, linkKey);
       const blob = await read(store, keys.blob(digest, link?.value.class ?? dataClass));
       if (blob === undefined) return undefined;
+      const linked = { size: blob.value.size, class: link?.value.class ?? dataClass };
+      if (link !== undefined && this.isFresh(link.value)) return { digest, ...linked };
       await using quota = await storageQuotas.reserve(name, { digest });
       quota.grow(blob.value.size);
-      const linked = { size: blob.value.size, class: link?.value.class ?? dataClass };
       const counted = link === undefined ? [put(blob.key, { ...blob.value, links: blob.value.links + 1 })] : [];
       await commit(
         [put(linkKey, { ...linked, touchedAt: now() }), ...counted],

@@ -59,6 +59,12 @@ test("three members", async (t) => {
     await three.pull("spread", "v1");
   });
 
+  await t.test("concurrent pushes through all members get distinct versions", async () => {
+    const push = (client: Client) => client.expect(201, "PUT", "/api/v1/artifacts/shared", randomBytes(100));
+    const replies = await Promise.all(clients.flatMap((client) => Array.from({ length: 30 }, () => push(client))));
+    assert.equal(new Set(replies.map(({ json }) => json["version"])).size, 90);
+  });
+
   await t.test("a read and a scrub each repair a flipped byte", async () => {
     const blocks = [randomBytes(mebibyte), randomBytes(mebibyte)] as const;
     await one.pushImage("flipped", "v1", Buffer.concat(blocks));
@@ -117,14 +123,6 @@ test("three members", async (t) => {
     });
     assert.equal(reply.status, 503, reply.bytes.toString());
   });
-});
-
-// Pushes to one repository queue for its lock, so a short grace period would end before the last one commits.
-test("concurrent pushes through all members get distinct versions", async (t) => {
-  const cluster = await startMembers(t, 3);
-  const push = (id: string) => clientOf(cluster, id).expect(201, "PUT", "/api/v1/artifacts/shared", randomBytes(100));
-  const replies = await Promise.all(cluster.others().flatMap((id) => Array.from({ length: 10 }, () => push(id))));
-  assert.equal(new Set(replies.map(({ json }) => json["version"])).size, 30);
 });
 
 test("with fewer copies than members, a spare replaces a lost member, and gives way when it returns", async (t) => {

@@ -25,6 +25,7 @@ import { migrateAttachments } from "./attachment-migration.ts";
 import { type CollectionReport, createReport, describePlan } from "./collection-report.ts";
 import type { DownloadLeases } from "./download-leases.ts";
 import { type Plan, planCollection } from "./plan.ts";
+import type { PushLeases } from "./push-leases.ts";
 import type { Sweeper } from "./sweeper.ts";
 
 interface CollectorDeps extends ArtifactContext {
@@ -32,6 +33,7 @@ interface CollectorDeps extends ArtifactContext {
   readonly uploads: Uploads;
   readonly sweeper: Sweeper;
   readonly downloads: DownloadLeases;
+  readonly pushes: PushLeases;
 }
 
 interface CollectionOptions {

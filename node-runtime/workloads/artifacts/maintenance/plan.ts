@@ -7,10 +7,11 @@ import type { Stored, TagRecord, VersionRecord } from "../layout.ts";
 import type { Links } from "../links.ts";
 import { findUpstream } from "../mirror/names.ts";
 import { isAttachment, noVersion, selectsTag, subjectOfTag } from "../tags.ts";
+import type { PushLeases } from "./push-leases.ts";
 import { findUnreachable } from "./reachability.ts";
 import { findExpiredTags, type TagUse } from "./tag-retention.ts";
 
-type PlanDeps = ArtifactContext & { readonly links: Links };
+type PlanDeps = ArtifactContext & { readonly links: Links; readonly pushes: PushLeases };
 
 /** Its parts must be applied in this order. */
 export interface Plan {
@@ -36,12 +37,13 @@ interface Repository {
 export async function planCollection(deps: PlanDeps, name: string, rules: readonly TagRule[]): Promise<Plan> {
   const { store, settings, now } = deps;
   const links = await readStored(deps, keys.link(name));
-  const [record, manifests, versions, tags, pullsSince] = await Promise.all([
+  const [record, manifests, versions, tags, pullsSince, collectionTime] = await Promise.all([
     read(store, keys.repository(name)),
     readAll(store, keys.manifest(name)),
     readAll(store, keys.version(name)),
     readAll(store, keys.tag(name)),
     read(store, keys.pullsSince),
+    deps.pushes.getCollectionTime(name),
   ]);
   const repository = { name, links, manifests, versions: [...versions.values()], tags };
   const uses = listTagUses(deps, repository, pullsSince?.value ?? now());
@@ -58,7 +60,7 @@ export async function planCollection(deps: PlanDeps, name: string, rules: readon
   );
   const cachedSince = cache === undefined ? Infinity : now() - parseDuration(cache.keepPulledWithin);
   const isInUse = (link: LinkRecord): boolean =>
-    deps.links.isProtected(link) || deps.links.getLatestUse(link) >= cachedSince;
+    deps.links.isProtected(link, collectionTime) || deps.links.getLatestUse(link) >= cachedSince;
   const remaining = [...tags].filter(([tag]) => !expired.has(tag));
   const tagged = new Set(remaining.flatMap(([, tag]) => (isAttachment(tag) ? [] : [tag.digest])));
   const attachments = remaining.flatMap(([tag, target]) =>
@@ -66,7 +68,7 @@ export async function planCollection(deps: PlanDeps, name: string, rules: readon
   );
   const expiring = [...tags].flatMap(([tag, { digest }]) => (expired.has(tag) ? [{ tag, digest }] : []));
   const lastTags = new Map(expiring.flatMap(({ tag, digest }) => (tagged.has(digest) ? [] : [[digest, tag]])));
-  const { held, tombstones } = await readTombstones(deps, repository);
+  const { held, tombstones } = await readTombstones(deps, repository, collectionTime);
   const unreachable = findUnreachable(
     {
       manifests: new Map(
@@ -128,8 +130,9 @@ function listTagUses(
 async function readTombstones(
   deps: PlanDeps,
   { name, links }: Repository,
+  collectionTime: number,
 ): Promise<{ held: (digest: string) => boolean; tombstones: string[] }> {
-  const inUse = new Map([...links].filter(([, { value }]) => deps.links.isProtected(value)));
+  const inUse = new Map([...links].filter(([, { value }]) => deps.links.isProtected(value, collectionTime)));
   const [references, tombstones] = [new Set<string>(), [] as string[]];
   let holdsAll = false;
   for (const [digest, { key, value, revision }] of await readStored(deps, keys.tombstone(name))) {

@@ -10,6 +10,7 @@ import type { ArtifactContext } from "../context.ts";
 import { parseManifest } from "../input/manifest.ts";
 import { algorithmOf, isDigest, matchesAny } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
+import type { PushLeases } from "../maintenance/push-leases.ts";
 import { artifactProblem, blobNotFound, hasCode, manifestNotFound } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
 import { digestOf, type Uploads } from "../uploads.ts";
@@ -20,6 +21,7 @@ import { UpstreamClient, type UpstreamResponse } from "./upstream-client.ts";
 interface MirrorDeps extends ArtifactContext {
   readonly catalog: Catalog;
   readonly uploads: Uploads;
+  readonly pushes: PushLeases;
   readonly stopping: AbortSignal;
 }
 
@@ -217,7 +219,8 @@ export class Mirror {
     if (digest !== (claimed ?? digest)) throw client.fail(`has sent wrong content for ${claimed}`);
     const manifest = parseManifest(bytes, response.headers["content-type"]?.toString());
     const tags = isDigest(reference) ? [] : [reference];
-    await catalog.push(name, { bytes, manifest, digest, tags, condition: unconditional, author: null, isCache: true });
+    const push = { bytes, manifest, digest, tags, condition: unconditional, author: null, isCache: true } as const;
+    await this.#deps.pushes.hold(name, () => catalog.push(name, push));
     metrics.upstreamFetches.stored.inc();
   }
 

@@ -12,6 +12,7 @@ import type { Catalog, Condition } from "../catalog.ts";
 import { matchesAny, parseName } from "../input/names.ts";
 import type { Links } from "../links.ts";
 import type { Collector } from "../maintenance/collector.ts";
+import type { PushLeases } from "../maintenance/push-leases.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
 import type { Mirror } from "../mirror/mirror.ts";
 import { findUpstream, resolveName } from "../mirror/names.ts";
@@ -27,6 +28,7 @@ export interface RouteDeps extends ArtifactContext {
   readonly views: ReadViews;
   readonly links: Links;
   readonly uploads: Uploads;
+  readonly pushes: PushLeases;
   readonly catalog: Catalog;
   readonly tokens: Tokens;
   readonly mirror: Mirror;

@@ -16,7 +16,7 @@ const maxUpstreamTags = 1_000;
 const manifestUrl = "/v2/:name/manifests/:reference";
 
 export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
-  const { catalog, links, mirror, views } = deps;
+  const { catalog, links, mirror, pushes, views } = deps;
   const config = readConfig(deps);
   app.route<RegistryRequest>({
     ...hidden(config),
@@ -53,14 +53,8 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
     if (tags.length !== 1 && (condition.ifMatch ?? condition.ifNoneMatch) !== undefined) {
       throw new ApiProblem("invalid-request", "If-Match and If-None-Match need exactly one tag");
     }
-    const { digest } = await catalog.push(name, {
-      bytes,
-      manifest,
-      digest: named,
-      tags,
-      condition,
-      author: request.holder,
-    });
+    const push = { bytes, manifest, digest: named, tags, condition, author: request.holder };
+    const { digest } = await pushes.hold(name, () => catalog.push(name, push));
     void reply.headers({
       location: `/v2/${name}/manifests/${digest}`,
       "docker-content-digest": digest,

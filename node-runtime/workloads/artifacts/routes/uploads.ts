@@ -75,14 +75,14 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       const admitted = await admit(deps, request, request.headers["idempotency-key"]);
       if (request.headers["upload-offset"] !== undefined) throw partial("Upload-Offset");
       const [{ name }, body, earlier] = [admitted, readFile(deps, request), await findByKey(deps, admitted)];
-      if (earlier === undefined) {
-        return createVersion(deps, request, reply, admitted, await uploads.upload(name, body, request.query.digest));
-      }
-      // A second copy might not fit into the quota.
-      const digest = await digestOf(body.chunks, algorithmOf(request.query.digest));
-      const link = await read(deps.store, keys.link(name, digest));
-      if (link === undefined) throw reusedKey(earlier);
-      return createVersion(deps, request, reply, admitted, { ...link.value, digest });
+      return createVersion(deps, request, reply, admitted, async () => {
+        if (earlier === undefined) return uploads.upload(name, body, request.query.digest);
+        // A second copy might not fit into the quota.
+        const digest = await digestOf(body.chunks, algorithmOf(request.query.digest));
+        const link = await read(deps.store, keys.link(name, digest));
+        if (link === undefined) throw reusedKey(earlier);
+        return { ...link.value, digest };
+      });
     },
   );
 
@@ -169,16 +169,18 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     async (request, reply) => {
       const [{ id }, { digest }] = [request.params, request.query];
       const admitted = await admit(deps, request, `upload ${id}`);
-      const completed = await findCompleted(deps, admitted.name, id);
-      if (completed !== undefined && (digest ?? completed.digest) === completed.digest) {
-        await discardBody(deps, request);
-        return createVersion(deps, request, reply, admitted, completed);
-      }
-      const upload = await find(request);
-      const body = readFile(deps, request).length === 0 ? undefined : await readNextBody(deps, request, upload);
-      if (body !== undefined)
-        await uploads.append(upload, body, { keepsPartial: false, algorithm: algorithmOf(digest) });
-      return createVersion(deps, request, reply, admitted, await uploads.complete(upload, digest, true));
+      return createVersion(deps, request, reply, admitted, async () => {
+        const completed = await findCompleted(deps, admitted.name, id);
+        if (completed !== undefined && (digest ?? completed.digest) === completed.digest) {
+          await discardBody(deps, request);
+          return completed;
+        }
+        const upload = await find(request);
+        const body = readFile(deps, request).length === 0 ? undefined : await readNextBody(deps, request, upload);
+        if (body !== undefined)
+          await uploads.append(upload, body, { keepsPartial: false, algorithm: algorithmOf(digest) });
+        return uploads.complete(upload, digest, true);
+      });
     },
   );
   app.delete(
@@ -257,7 +259,7 @@ async function createVersion(
   { headers, query }: FileUpload,
   reply: FastifyReply,
   admitted: FileRequest,
-  blob: BlobRef,
+  storeFile: () => Promise<BlobRef>,
 ): Promise<VersionResponse> {
   const { name, tag } = admitted;
   const given = headers["content-type"]?.split(";")[0]?.trim() ?? "";
@@ -265,7 +267,9 @@ async function createVersion(
   const mediaType =
     mediaTypePattern.test(given) && !given.endsWith("form-urlencoded") ? given : "application/octet-stream";
   const title = query.filename ?? name.slice(name.lastIndexOf("/") + 1);
-  const { digest, record, version } = await createFileVersion(deps, admitted, blob, { mediaType, title });
+  const { digest, record, version } = await deps.pushes.hold(name, async () =>
+    createFileVersion(deps, admitted, await storeFile(), { mediaType, title }),
+  );
   if (version === undefined) throw new Error("the manifest of an upload is unique, so it gets a version");
   void reply.code(201).headers({ etag: `"${digest}"`, location: `${base}/${name}?version=${version.version}` });
   return renderVersion(name, version, record, [tag]);
