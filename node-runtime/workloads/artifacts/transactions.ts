@@ -7,7 +7,8 @@ import { ApiProblem } from "../../http/problem.ts";
 import type { Compare, Operation, Store } from "../../store/store.ts";
 import { type Key, keys, put, read, unchanged } from "./layout.ts";
 
-const maxAttempts = 30;
+const defaultAttempts = 30;
+const maxBackoffMilliseconds = 300;
 const conflict = new Error("a compared key has changed");
 
 /** Commits the operations if the comparisons hold. Otherwise the work that called it starts again. */
@@ -17,7 +18,11 @@ export type Commit = (operations: readonly Operation[], compare?: readonly Compa
  * Runs `work` until its commits succeed. It must read again whatever they compare.
  * @throws ApiProblem, StoreError
  */
-export async function transact<Result>(store: Store, work: (commit: Commit) => Promise<Result>): Promise<Result> {
+export async function transact<Result>(
+  store: Store,
+  work: (commit: Commit) => Promise<Result>,
+  maxAttempts = defaultAttempts,
+): Promise<Result> {
   const commit: Commit = async (then, compare = []) => {
     const { succeeded, revision } = await store.txn({ compare, then });
     if (!succeeded) throw conflict;
@@ -28,7 +33,7 @@ export async function transact<Result>(store: Store, work: (commit: Commit) => P
       return await work(commit);
     } catch (error) {
       if (error !== conflict) throw error;
-      await delay(Math.random() * 10 * attempt);
+      await delay(Math.random() * Math.min(10 * attempt, maxBackoffMilliseconds));
     }
   }
   throw contended();
@@ -71,15 +76,15 @@ export class RepositoryLocks {
     const stripe = crc32(name) % stripes;
     const key = keys.lock(stripe);
     const deadline = performance.now() + maxWaitMilliseconds;
-    return (this.#mutexes[stripe] ?? new Mutex()).runExclusive(() =>
-      transact(this.#store, async (commit) => {
-        if (performance.now() > deadline) throw contended();
-        let revision = (await this.#store.get(key))?.modRevision ?? 0;
-        return work(async (operations, compare = []) => {
-          const lock: Operation = { operation: "put", key, value: "" };
-          return (revision = await commit([lock, ...operations], [unchanged(key, { revision }), ...compare]));
-        });
-      }),
-    );
+    const attempt = async (commit: Commit): Promise<Result> => {
+      if (performance.now() > deadline) throw contended();
+      let revision = (await this.#store.get(key))?.modRevision ?? 0;
+      return work(async (operations, compare = []) => {
+        const lock: Operation = { operation: "put", key, value: "" };
+        return (revision = await commit([lock, ...operations], [unchanged(key, { revision }), ...compare]));
+      });
+    };
+    // Another node tends to win until its own queue is empty, so only the deadline limits the attempts.
+    return (this.#mutexes[stripe] ?? new Mutex()).runExclusive(() => transact(this.#store, attempt, Infinity));
   }
 }

@@ -223,10 +223,14 @@ export class Uploads {
       const mayReuse = size <= maxVerifiedBytes || dataClass !== classOf(id);
       if (existing && mayReuse && !intact.has(existing.id)) intact.set(existing.id, await this.#isIntact(existing));
       const links = (existing?.links ?? 0) + (link === undefined ? 1 : 0);
-      const operations = [remove(keys.upload(id)), put(linkKey, { size, class: dataClass, touchedAt: now() })];
+      const operations = [remove(keys.upload(id))];
+      if (link === undefined || !this.#deps.links.isFresh(link.value)) {
+        operations.push(put(linkKey, { size, class: dataClass, touchedAt: now() }));
+      }
       if (keepsReceipt) operations.push(put(keys.receipt(id), { repository, digest, touchedAt: now() }));
       if (existing && intact.get(existing.id) === true) {
-        operations.push(put(blobKey, { ...existing, links }), ...discardBlocks(id));
+        if (link === undefined) operations.push(put(blobKey, { ...existing, links }));
+        operations.push(...discardBlocks(id));
       } else if (dataClass !== classOf(id)) {
         const detail = `${repository} has ${digest} in the class ${dataClass}, without an intact copy here; delete it first`;
         throw new ApiProblem("conflict", detail);
