@@ -9,7 +9,7 @@ import type { FastifyContextConfig } from "fastify";
  */
 export type Capacity = "client" | "essential" | "admin" | "status";
 
-/** The prefixes of the routes that describe the node and its cluster, rather than the data. */
+/** The prefixes of the shared routes that describe the node and its cluster. A workload declares `capacity` on its own. */
 const statusPaths = [
   "/api/health/",
   "/api/maintenance",
@@ -18,7 +18,6 @@ const statusPaths = [
   "/api/v1/config",
   "/api/v1/consensus/",
   "/api/v1/health/",
-  "/api/v1/inference/",
   "/api/v1/maintenance",
   "/api/v1/metrics/",
   "/api/v1/nodes",
@@ -28,8 +27,9 @@ const statusPaths = [
 
 export function getRouteCapacity(
   pattern: string,
-  { access, always, rateLimit, waits }: FastifyContextConfig,
+  { access, always, capacity, rateLimit, waits }: FastifyContextConfig,
 ): Capacity {
+  if (capacity !== undefined) return capacity;
   // Between nodes too, a request that waits does so for a client.
   if (waits === true) return "client";
   if (access === "admin") return "admin";

@@ -14,7 +14,7 @@ declare module "fastify" {
   interface FastifyContextConfig {
     /** The access level that a caller needs. Default: `data`. */
     access?: Access;
-    /** Whether the route is served under overload. Set by the request hooks. */
+    /** Whether the route is served under overload. By default, the request hooks derive it. */
     capacity?: Capacity;
     /** An endless response. It is neither timed nor counted as in flight. */
     stream?: boolean;

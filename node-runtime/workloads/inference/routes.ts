@@ -188,6 +188,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
   app.get(
     `${base}/backends`,
     {
+      config: { capacity: "status" },
       schema: {
         tags,
         summary: "List model servers",
@@ -202,7 +203,10 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
   );
   app.get(
     `${base}/models`,
-    { schema: { tags, summary: "List models", response: { 200: modelsResponse, ...problemResponses(401, 403) } } },
+    {
+      config: { capacity: "status" },
+      schema: { tags, summary: "List models", response: { 200: modelsResponse, ...problemResponses(401, 403) } },
+    },
     ({ holderLimits }, reply) => {
       const served = visibleModels(fleet, getModelFilter(holderLimits));
       const models = served.map((copy) => ({
@@ -215,6 +219,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
   app.get(
     `${base}/explain`,
     {
+      config: { capacity: "status" },
       schema: {
         tags,
         summary: "Explain routing decisions",
@@ -241,6 +246,7 @@ export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDep
   app.get(
     `${base}/stats`,
     {
+      config: { capacity: "status" },
       schema: {
         tags,
         summary: "Get this node's request statistics",
