@@ -69,6 +69,17 @@ test("after each start of Weaviate, the count is unknown and then falls to 0", a
   assert.deepEqual(await check(), [1, "behind"]);
 });
 
+test("a member does not confirm its copies while reads still avoid it", async (t) => {
+  const { monitor, check, objects, mirror } = await createMember(t, { a: 1, b: 1, deleted: 1 });
+  const scan = t.mock.method(objects, "scan", () => assert.fail("the purge has not ended"));
+  await assert.rejects(check(), /the purge has not ended/);
+  await monitor.publish();
+  assert.equal(monitor.report().missingCopies, null);
+  assert.partialDeepStrictEqual(mirror.instances.get("own"), { staleCollections: ["1"] });
+  scan.mock.restore();
+  assert.deepEqual(await check(), [0, "current"]);
+});
+
 test("a replica is missing until it has been copied, and the copy is verified", async (t) => {
   const { check, replica, share } = await createMember(t, { a: 1, b: 1 });
   Object.assign(share, { held: [], awaitedFraction: 1 });

@@ -63,9 +63,9 @@ export class ReplicaMonitor {
   report(): Omit<Redundancy, "acceptsWrites"> {
     const progress = this.#progress;
     const cause = this.#failure === undefined ? "" : ` (last error: ${this.#failure})`;
-    const obstacle = this.#findObstacle();
-    if (obstacle !== undefined || this.#state === "unknown" || this.#launches !== this.#deps.local.launches)
-      return { missingCopies: null, progress, reason: obstacle ?? `its replicas are being compared with etcd${cause}` };
+    const comparing = `its replicas are being compared with etcd${cause}`;
+    const unconfirmed = { missingCopies: null, progress, reason: this.#findObstacle() ?? comparing };
+    if (this.#isUnknown()) return unconfirmed;
     let missingCopies = this.#awaited;
     for (const { missing } of this.#checks.values())
       for (const { isOffloaded } of missing.values())
@@ -74,6 +74,8 @@ export class ReplicaMonitor {
       const reason = this.#awaited > 0 ? "replicas still have to be copied to it" : "its replicas are catching up";
       return { missingCopies, progress, reason: reason + cause };
     }
+    // Reads avoid a replica until its purge ends, so the other members cannot rely on it yet.
+    if ([...this.#checks.values()].some(({ needsPurge }) => needsPurge)) return unconfirmed;
     const losses = [...this.#deps.mirror.collectionsByUid.values()].filter(
       ({ uid }) => (this.#checks.get(uid)?.lost.size ?? 0) > 0 || this.#shares.get(uid)?.hasLostShards === true,
     );
@@ -125,7 +127,7 @@ export class ReplicaMonitor {
     const { local, mirror, pool, now } = this.#deps;
     const { name } = local;
     if (this.#findObstacle() !== undefined) this.#state = "unknown";
-    const isUnknown = this.report().missingCopies === null;
+    const isUnknown = this.#isUnknown();
     const stale = [...mirror.collectionsByUid.keys()].filter((uid) => {
       const check = this.#checks.get(uid);
       return (
@@ -149,6 +151,11 @@ export class ReplicaMonitor {
     if (!isUrgent && (record.catchUp === freshness.catchUp || now() < this.#publishAt)) return;
     this.#publishAt = now() + publishProgressMilliseconds;
     await mirror.updateInstance(name, () => freshness);
+  }
+
+  #isUnknown(): boolean {
+    const hasRestarted = this.#launches !== this.#deps.local.launches;
+    return this.#findObstacle() !== undefined || this.#state === "unknown" || hasRestarted;
   }
 
   #findObstacle(): string | undefined {
