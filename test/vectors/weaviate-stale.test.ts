@@ -2,8 +2,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { assertProblem } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { encodeId } from "../../node-runtime/workloads/vectors/weaviate/filters.ts";
 import { until } from "../support/until.ts";
-import { batchOf, documentOf, GrapeCluster, listAll, seedsOf, untilRedundant } from "./grape-cluster.ts";
+import { assertFound, batchOf, documentOf, GrapeCluster, listAll, seedsOf, untilRedundant } from "./grape-cluster.ts";
+
+interface StoredObject {
+  class: string;
+  id: string;
+  properties: { key: string };
+}
 
 const toIds = (seeds: readonly number[]): string[] => seeds.map((seed) => `d${seed}`).sort();
 
@@ -51,3 +59,28 @@ for (const [members, shards] of [
     t.diagnostic(`${reads} rounds of reads`);
   });
 }
+
+test("members that are ready after a restart serve reads, although no replica has caught up", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  const client = cluster.client("node-1");
+  await client.post("documents/batch", batchOf(0, 100));
+  await client.post("documents", { id: "lost", content: "last in the order" });
+  await cluster.untilOffloaded("node-1");
+  // The members keep looking for this document while node-3 is down, so their comparison lasts, as that of a large collection does.
+  const weaviate = await cluster.connectWeaviate("node-1");
+  const { objects } = await weaviate.rest<{ objects: StoredObject[] }>("GET", "objects?limit=200");
+  const lost = objects.find(({ properties }) => properties.key === encodeId("lost")) ?? assert.fail();
+  await weaviate.rest("DELETE", `objects/${lost.class}/${lost.id}?consistency_level=ALL`);
+  await Promise.all(running.others().map((id) => running.stop(id)));
+  await cluster.launch("node-1", "node-2");
+
+  const ids = toIds(seedsOf(0, 100));
+  await assertFound(client, seedsOf(0, 100));
+  assert.deepEqual((await client.searchIds({ query: "document", top_k: 200 })).sort(), ids);
+  assert.deepEqual(await client.listIds({ limit: 100 }), ids);
+  assert.deepEqual(await client.listIds({ filter: { seed: { $gte: 10 } }, limit: 5 }), toIds(seedsOf(10, 5)));
+  assert.equal((await client.post("documents/count", {}))["count"], 101);
+  const incomplete = await client.send("GET", "documents?limit=200");
+  assertProblem(incomplete, "index-unavailable", /no reachable replica has the value/);
+});

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Availability } from "./availability.ts";
+import { Availability, type ReadKind } from "./availability.ts";
 
 /** Each instance is a letter, and each shard a string of its replicas. By default, instance `a` is catching up. */
 async function route(
   instances: string,
   shards: string[],
-  { allowsStale = false, needsGraph = false, behind = "a", crashed = "", copied = "" } = {},
+  { allowsStale = false, kind = "exact", behind = "a", crashed = "", copied = "" } = {},
 ) {
   const names = instances.split("");
   const pool = {
@@ -27,7 +27,7 @@ async function route(
   const query = { uid: "1", filter: null, deadline: 0, allowsStale };
   const { clients, isPartial } = await new Availability(deps as never, { readShards } as never).route(
     query,
-    needsGraph,
+    kind as ReadKind,
   );
   return (clients as unknown as string[]).join(isPartial ? " and " : " or ");
 }
@@ -46,7 +46,7 @@ test("a shard's only replica is stale only after a crash, and then only a stale 
 });
 
 test("a vector search avoids graphs that need a repair, also those of other instances", async () => {
-  const search = { needsGraph: true, behind: "" };
+  const search = { kind: "graph", behind: "" };
   assert.equal(await route("abc", ["abc"], { ...search, crashed: "a", copied: "b" }), "c");
   assert.equal(await route("abcde", ["abc", "ade", "bcd"], { ...search, crashed: "a" }), "b and d");
   assert.equal(await route("abc", ["abc"], { ...search, crashed: "a", copied: "bc" }), "b and c");
@@ -54,7 +54,19 @@ test("a vector search avoids graphs that need a repair, also those of other inst
 
 test("after all replicas have crashed, a vector search fails unless it allows stale results", async () => {
   const options = { behind: "", crashed: "abc" };
-  await assert.rejects(route("abc", ["abc"], { ...options, needsGraph: true }), /being repaired after a crash/);
-  assert.equal(await route("abc", ["abc"], { ...options, needsGraph: true, allowsStale: true }), "a or b or c");
+  await assert.rejects(route("abc", ["abc"], { ...options, kind: "graph" }), /being repaired after a crash/);
+  assert.equal(await route("abc", ["abc"], { ...options, kind: "graph", allowsStale: true }), "a or b or c");
   assert.equal(await route("abc", ["abc"], options), "a or b or c");
+});
+
+test("before any replica has caught up, a search asks a majority of the replicas of each shard", async () => {
+  for (const kind of ["ranking", "graph"]) {
+    const search = { kind, behind: "abcde" };
+    assert.equal(await route("abc", ["abc"], search), "a and b and c");
+    assert.equal(await route("abcde", ["abc", "bcd"], { ...search, crashed: "a" }), "b and c and d");
+    await assert.rejects(route("abc", ["abc"], { ...search, crashed: "a", copied: "b" }), /catching up/);
+    await assert.rejects(route("abcde", ["abc", "cde"], { ...search, crashed: "de" }), /catching up/);
+    await assert.rejects(route("ab", ["ab"], { ...search, crashed: "a" }), /catching up/);
+  }
+  await assert.rejects(route("abc", ["abc"], { behind: "abc" }), /catching up/);
 });

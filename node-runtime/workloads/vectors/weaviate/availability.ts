@@ -12,11 +12,14 @@ import type { Topology } from "./topology.ts";
 
 export interface Route {
   readonly clients: readonly WeaviateClient[];
-  /** If true, each of them is current only for some shards, so a read must ask all. Otherwise any one is enough. */
+  /** If true, each of them may have only a part of the documents, so a read must ask all. Otherwise any one is enough. */
   readonly isPartial: boolean;
 }
 
-/** After a restart, a small collection is compared with etcd within this time. */
+/** `exact`: a list or a count. `ranking`: a search by keywords or without a graph. `graph`: any other vector search. */
+export type ReadKind = "exact" | "ranking" | "graph";
+
+/** After a crash, a small collection is compared with etcd within this time. */
 const catchUpWaitMilliseconds = 5_000;
 
 export class Availability {
@@ -30,28 +33,34 @@ export class Availability {
   }
 
   /** @throws if the result could lack an acknowledged write */
-  async route({ uid, deadline, allowsStale = false }: CountQuery, needsGraph: boolean): Promise<Route> {
-    const { pool, mirror } = this.#deps;
+  async route({ uid, deadline, allowsStale = false }: CountQuery, kind: ReadKind): Promise<Route> {
+    const { pool } = this.#deps;
+    const needsGraph = kind === "graph";
     const waitUntil = Date.now() + Math.min(catchUpWaitMilliseconds, (deadline - Date.now()) / 2);
     for (;;) {
-      await this.require(uid);
-      if (mirror.incomplete.has(uid)) {
-        throw new Error(
-          "the collection has lost a shard. Restore a backup, or write its documents again and POST /admin/cluster/repair. " +
-            "To search the remaining documents, set accept_partial_data in that request",
-        );
-      }
+      await this.#requireAllShards(uid);
       const current = pool.listCurrent(uid);
       const route = await (needsGraph ? this.#planGraphSearch(uid, current) : this.#plan(uid, current));
       if (route !== undefined) return route;
       const withAnyGraph = needsGraph ? await this.#plan(uid, current) : undefined;
       if (allowsStale || pool.ready.length === 0) return withAnyGraph ?? { clients: pool.ready, isPartial: false };
+      const majority = kind === "exact" ? undefined : await this.#planMajority(uid);
+      if (majority !== undefined) return majority;
       if (Date.now() >= waitUntil) {
         const state = withAnyGraph === undefined ? "catching up" : "being repaired after a crash";
         throw new Error(`the collection's replicas are ${state}; retry, or accept stale results with consistency=one`);
       }
       await delay(100);
     }
+  }
+
+  /**
+   * Whether an exact read has a route without waiting.
+   * @throws if a shard is down or lost
+   */
+  async hasCaughtUp(uid: string): Promise<boolean> {
+    await this.#requireAllShards(uid);
+    return (await this.#plan(uid, this.#deps.pool.listCurrent(uid))) !== undefined;
   }
 
   /** @throws unless every shard of the collection has a replica that is up */
@@ -66,6 +75,33 @@ export class Availability {
     const unavailable = shards.filter((shard) => shard.replicas.every(isDown)).length;
     if (unavailable > 0)
       throw new Error(`${unavailable} of the collection's ${shards.length} shards have no replica that is up`);
+  }
+
+  async #requireAllShards(uid: string): Promise<void> {
+    await this.require(uid);
+    if (!this.#deps.mirror.incomplete.has(uid)) return;
+    throw new Error(
+      "the collection has lost a shard. Restore a backup, or write its documents again and POST /admin/cluster/repair. " +
+        "To search the remaining documents, set accept_partial_data in that request",
+    );
+  }
+
+  /**
+   * A write is acknowledged by a majority of a shard's replicas, so every majority has it unless a replica has crashed or is a
+   * new copy. That holds before any replica has been compared with etcd, which takes long in a large collection.
+   */
+  async #planMajority(uid: string): Promise<Route | undefined> {
+    const { pool } = this.#deps;
+    // Weaviate cannot list the shards during an election, and the caller keeps waiting.
+    const shards = await this.#readShards(uid).catch(() => []);
+    const sources = new Set<string>();
+    for (const { replicas } of shards) {
+      const intact = replicas.filter((name) => pool.isIntact(name));
+      if (2 * intact.length <= replicas.length) return undefined;
+      for (const name of intact) sources.add(name);
+    }
+    if (sources.size === 0) return undefined;
+    return { clients: [...sources].flatMap((name) => pool.clientOf(name) ?? []), isPartial: true };
   }
 
   /** Until the repair, a graph can lack vectors after a crash or a copy. */

@@ -8,7 +8,7 @@ import { collectionsPrefix, decodeDocument, documentKey, type StoredDocument } f
 import type { CountQuery } from "../local-index/protocol.ts";
 import { matchesFilter } from "../match-filter.ts";
 import { searchTimedOut } from "../problems.ts";
-import type { Availability, Route } from "./availability.ts";
+import type { Availability, ReadKind, Route } from "./availability.ts";
 import type { TrackedChanges } from "./change-log.ts";
 import type { ClassSettings } from "./classes.ts";
 import type { WeaviateDeps } from "./deps.ts";
@@ -23,7 +23,7 @@ import { readValue, readVersion, toUuid, type Version } from "./objects.ts";
 export interface ClassReaderDeps extends WeaviateDeps {
   readonly availability: Availability;
   /** Resolves references. */
-  readonly documents: Pick<Store, "get">;
+  readonly documents: Pick<Store, "get" | "range">;
 }
 
 export interface Match extends Version {
@@ -72,6 +72,11 @@ export class ClassReader {
     await mirror.seen.reach(revision, AbortSignal.timeout(this.#getTimeout()));
   }
 
+  /** Whether {@link find} and {@link count} can serve a list or a count now. */
+  async isIndexUsable(): Promise<boolean> {
+    return this.#query.allowsStale === true || this.#deps.availability.hasCaughtUp(this.#query.uid);
+  }
+
   /** Returns the latest revisions of at least `wanted` documents that match the filter, if there are that many. */
   async find(wanted: number, request: SearchRequest, options: FindOptions = {}): Promise<Match[]> {
     const filters = allOf([...(options.conditions ?? []), ...this.#filters]);
@@ -79,7 +84,9 @@ export class ClassReader {
     for (let limit = wanted; ;) {
       using changes = this.track();
       const applied = this.#deps.mirror.applied.value;
-      const { matches: candidates, received } = await this.#search({ ...request, limit, ...(filters && { filters }) });
+      const route = await this.#deps.availability.route(this.#query, this.#classify(request));
+      const filtered = { ...request, limit, ...(filters && { filters }) };
+      const { matches: candidates, received } = await this.#search(route, filtered);
       let matches = this.#hasNegation ? await this.#confirm(candidates, applied) : candidates;
       if (this.isApproximate) matches = await this.#selectMatching(matches, checked);
       const selected = (await options.select?.(matches)) ?? matches;
@@ -96,7 +103,9 @@ export class ClassReader {
   async load(versions: readonly Version[], vector: boolean): Promise<(StoredDocument | undefined)[]> {
     const ids = versions.map(({ id }) => id);
     const fields = { properties: { non_ref_properties: ["key", "head"] }, metadata: { uuid: true, vector } };
-    const { matches } = await this.#search({ ...selectObjects(versions.map(toUuid)), ...fields });
+    // Any replica will do: an object never changes, and one that the replica lacks is read through etcd.
+    const route = await this.#deps.availability.route({ ...this.#query, allowsStale: true }, "exact");
+    const { matches } = await this.#search(route, { ...selectObjects(versions.map(toUuid)), ...fields });
     const found = new Map<string, StoredDocument>(
       matches.map(({ id, result }) => [id, decodeDocument(readValue(result))]),
     );
@@ -125,9 +134,9 @@ export class ClassReader {
 
   /** Returns undefined if a document may count twice, or if no single instance can count. */
   async count(): Promise<number | undefined> {
-    if (this.isApproximate) return undefined;
+    if (this.isApproximate || !(await this.isIndexUsable())) return undefined;
     using changes = this.track();
-    const { clients, isPartial } = await this.#deps.availability.route(this.#query, false);
+    const { clients, isPartial } = await this.#deps.availability.route(this.#query, "exact");
     if (isPartial) return undefined;
     const filters = allOf(this.#filters);
     const request = { collection: this.#className, objects_count: true, ...(filters && { filters }) };
@@ -162,10 +171,16 @@ export class ClassReader {
     return matches.filter(({ id, revision }) => revision <= applied || confirmed.get(id) === revision);
   }
 
-  async #search(request: SearchRequest): Promise<{ matches: Match[]; received: number }> {
-    const { pool, mirror, store, availability } = this.#deps;
-    const needsGraph = request.near_vector !== undefined && this.class.shape !== null;
-    const { clients, isPartial } = await availability.route(this.#query, needsGraph);
+  #classify({ near_vector, bm25_search }: SearchRequest): ReadKind {
+    if (near_vector === undefined) return bm25_search === undefined ? "exact" : "ranking";
+    return this.class.shape === null ? "ranking" : "graph";
+  }
+
+  async #search(
+    { clients, isPartial }: Route,
+    request: SearchRequest,
+  ): Promise<{ matches: Match[]; received: number }> {
+    const { pool, mirror, store } = this.#deps;
     const applied = mirror.applied.value;
     const search = async (client: Route["clients"][number]): Promise<Match[]> =>
       (await searchObjects(client, this.#className, request, this.#getTimeout())).map((result) => ({
@@ -180,7 +195,7 @@ export class ClassReader {
       (await Promise.all(clients.map(search))).flat().map((each) => [each.result.metadata.id, each]),
     );
     const merged = [...union.values()].sort(getOrder(request)).slice(0, request.limit);
-    // Each instance may have read another one's shards from a replica that still has replaced and deleted documents.
+    // A replica that has not caught up may still have replaced and deleted documents.
     const entries = this.#query.allowsStale === true ? undefined : await readLatest(store, this.#query.uid, merged);
     const live = merged.filter(({ revision }, at) => {
       if (entries === undefined) return true;

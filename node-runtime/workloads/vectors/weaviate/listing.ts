@@ -1,14 +1,21 @@
 /** Lists documents in the order of their IDs. To sort by text, Weaviate reads every match, so the order comes from etcd. */
-import { compareKeys } from "../../../store/keys.ts";
+import { compareKeys, getPrefixEnd } from "../../../store/keys.ts";
+import { getValueRevision } from "../../../store/offloaded-store.ts";
+import { pagesBetween } from "../../../store/pages.ts";
 import type { Store } from "../../../store/store.ts";
+import { decodeDocument, documentKey } from "../layout.ts";
 import type { ListQuery } from "../local-index/protocol.ts";
+import { matchesFilter } from "../match-filter.ts";
+import { Pacer } from "../pacer.ts";
 import { listStoredIds } from "../stored-ids.ts";
 import type { Filter } from "../types.ts";
 import { listReplaced } from "./change-log.ts";
 import { encodeId, selectIds } from "./filters.ts";
 import type { Filters } from "./generated/messages.ts";
 import type { Version } from "./objects.ts";
-import type { ClassReader } from "./class-reader.ts";
+import type { ClassReader, ClassReaderDeps } from "./class-reader.ts";
+
+type Stores = Pick<ClassReaderDeps, "store" | "documents">;
 
 const idsPerStep = 1_000;
 
@@ -19,7 +26,43 @@ const minMatchShare = 1 / 32;
 const fewMatches = 1_000;
 
 /** Returns the first matches. */
-export async function listVersions(
+export async function listVersions(stores: Stores, reader: ClassReader, query: ListQuery): Promise<Version[]> {
+  if (await reader.isIndexUsable()) return listThroughIndex(stores.store, reader, query);
+  const { found, rest } = await scanUntilCaughtUp(stores, reader, query);
+  return rest === undefined ? found : found.concat(await listThroughIndex(stores.store, reader, rest));
+}
+
+/**
+ * Needs no replica that has caught up: etcd names every document, and the read fails if no replica has that revision.
+ * @returns `rest`: the query for the remaining matches, if the index has become usable
+ */
+async function scanUntilCaughtUp(
+  { store, documents }: Stores,
+  reader: ClassReader,
+  query: ListQuery,
+): Promise<{ found: Version[]; rest?: ListQuery }> {
+  const { uid, filter, after, limit, deadline } = query;
+  using pacer = new Pacer(deadline);
+  const prefix = documentKey(uid);
+  // Only a filter needs the documents themselves.
+  const source = filter === null ? store : documents;
+  const found: Version[] = [];
+  for await (const { entries } of pagesBetween(source, `${prefix}${after}\0`, getPrefixEnd(prefix) ?? "")) {
+    let id = after;
+    for (const entry of entries) {
+      id = entry.key.slice(prefix.length);
+      if (filter === null || matchesFilter(filter, decodeDocument(entry.value).fields, "some", id))
+        found.push({ id, revision: getValueRevision(entry) });
+      if (found.length === limit) return { found };
+      if (pacer.isDue) await pacer.pause();
+    }
+    if (entries.length > 0 && (await reader.isIndexUsable()))
+      return { found, rest: { ...query, after: id, limit: limit - found.length } };
+  }
+  return { found };
+}
+
+async function listThroughIndex(
   store: Pick<Store, "range">,
   reader: ClassReader,
   query: ListQuery,

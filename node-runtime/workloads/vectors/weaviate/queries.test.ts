@@ -36,7 +36,7 @@ function createQueries(responses: string[][], changed = "", filter: Filter = { o
   ]);
   const queries = new Queries({
     pool: { use: (work: (each: object) => unknown) => work(client) },
-    availability: { route: () => ({ clients: [client], isPartial: false }) },
+    availability: { hasCaughtUp: () => true, route: () => ({ clients: [client], isPartial: false }) },
     settings: () => ({ search: { ef: 64 } }),
     store: { range: () => ({ entries: ["a", "b", "c", "d"].map((id) => ({ key: documentKey("1", id) })) }) },
     documents: { get: (key: string) => (values.has(key) ? { value: values.get(key), modRevision: 2 } : null) },

@@ -35,7 +35,7 @@ export class Queries {
   async list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
     using pacer = new Pacer(query.deadline, false);
     const reader = this.#openComplete(query);
-    const versions = await listVersions(this.#deps.store, reader, { ...query, limit: query.limit + 1 });
+    const versions = await listVersions(this.#deps, reader, { ...query, limit: query.limit + 1 });
     const documents = new DocumentList();
     for (const page of toChunks(versions.slice(0, query.limit))) {
       for (const [at, document] of (await reader.load(page, view.includeVector)).entries()) {
@@ -50,7 +50,7 @@ export class Queries {
   }
 
   async listVersions(query: ListQuery): Promise<Version[]> {
-    return listVersions(this.#deps.store, this.#openComplete(query), query);
+    return listVersions(this.#deps, this.#openComplete(query), query);
   }
 
   async count(query: CountQuery): Promise<number> {
