@@ -6,7 +6,15 @@ import { VectorClient } from "../../node-runtime/workloads/vectors/testing/clien
 import { buildImages, provideDocker } from "../support/docker.ts";
 import { imageKinds, provideImages } from "../support/images.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, assertQdrantApi, batchOf, dimension, seedsOf, Writers } from "../vectors/grape-cluster.ts";
+import {
+  assertFound,
+  assertQdrantApi,
+  batchOf,
+  dimension,
+  seedsOf,
+  untilFound,
+  Writers,
+} from "../vectors/grape-cluster.ts";
 import { ComposeStack } from "./compose-stack.ts";
 
 /** Monitoring is off, because the coordinator tests cover it. */
@@ -52,5 +60,5 @@ test("documents written through the load balancer survive the growth to three me
 
   await docker.docker("kill", compose.container("grape-1"));
   await write(200);
-  await assertFound(client, seedsOf(0, 300));
+  await untilFound(client, seedsOf(0, 300));
 });

@@ -7,7 +7,15 @@ import { imageTargets } from "../../toolchain/image/names.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, assertQdrantApi, batchOf, dimension, seedsOf, Writers } from "../vectors/grape-cluster.ts";
+import {
+  assertFound,
+  assertQdrantApi,
+  batchOf,
+  dimension,
+  seedsOf,
+  untilFound,
+  Writers,
+} from "../vectors/grape-cluster.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 import { findReachable } from "./probe-pods.ts";
 
@@ -80,5 +88,5 @@ test("all pods restart at new addresses", async (t) => {
   await stack.kubectl("delete", "pods", "grape-1", "grape-2", "grape-3");
   await timed(t, "all members are ready", () => stack.allReady());
   await write(200);
-  await assertFound(client, seedsOf(0, 300));
+  await untilFound(client, seedsOf(0, 300));
 });

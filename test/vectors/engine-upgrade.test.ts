@@ -16,7 +16,6 @@ import { freePortBlock } from "../support/ports.ts";
 import { createProject } from "../support/pulumi-project.ts";
 import { ensureEtcd } from "../support/toolchain.ts";
 import { SteadyClient } from "../support/under-load.ts";
-import { until } from "../support/until.ts";
 
 const name = "orders";
 const ids = ["orders-1", "orders-2", "orders-3"];
@@ -70,8 +69,7 @@ test("pulumi up replaces etcd and Weaviate under load, and rejects an unsupporte
       const printed = await shell("server.pid", { DATA_DIR: join(folder, "data") });
       assert.equal(printed.trim(), `"version": "${weaviateTool.version}"`);
     }
-    for (const { id, vector } of documents)
-      assert.deepEqual(await until("a search succeeds", 180_000, () => client.searchIds({ vector, top_k: 1 })), [id]);
+    for (const { id, vector } of documents) assert.deepEqual(await client.searchIds({ vector, top_k: 1 }), [id]);
   };
 
   const load = new SteadyClient("load", () => addresses);

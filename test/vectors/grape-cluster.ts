@@ -5,7 +5,8 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
-import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
+import { toChunks } from "../../node-runtime/workloads/vectors/chunks.ts";
+import { type Result, seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { WeaviateClient } from "../../node-runtime/workloads/vectors/weaviate/client.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
@@ -188,32 +189,53 @@ export async function untilRedundant(client: VectorClient, members: number): Pro
   });
 }
 
-/** Each document must be found by its own vector. A replica that was down may take a minute to catch up. */
-export async function assertFound(client: VectorClient, seeds: readonly number[]): Promise<void> {
-  let missing = seeds;
-  await until("every document is found by its own vector", 180_000, async () => {
-    const still: number[] = [];
-    for (let at = 0; at < missing.length; at += 8) {
-      const chunk = missing.slice(at, at + 8);
-      const found = await Promise.all(
-        chunk.map((seed) => client.searchIds({ vector: documentOf(seed).vector, top_k: 1 }).catch((): string[] => [])),
-      );
-      still.push(...chunk.filter((seed, index) => found[index]?.[0] !== `d${seed}`));
-    }
-    missing = still;
-    return (
-      missing.length === 0 ||
-      assert.fail(`${missing.length} of ${seeds.length} are missing: ${missing.slice(0, 5).join()}`)
-    );
-  });
-  for (const seed of seeds.filter((_, at) => at % 50 === 0)) {
-    // A load balancer may still be limiting the rate.
-    const { body } = await until("a response", 90_000, async () => {
-      const response = await client.send("GET", `documents/d${seed}`);
-      return response.status === 429 ? undefined : response;
-    });
-    assert.equal(body["content"], `document ${seed}`);
+/** Repeats a request only while a load balancer limits the rate. */
+async function sendAdmitted(client: VectorClient, ...request: Parameters<VectorClient["send"]>) {
+  for (let attempts = 1; ; attempts += 1) {
+    const response = await client.send(...request);
+    if (response.status !== 429 || attempts === 900) return response;
+    await delay(100);
   }
+}
+
+/** Returns the documents that a search for their own vector does not find, with its response. */
+async function findMissing(client: VectorClient, seeds: readonly number[]): Promise<Map<number, string>> {
+  const missing = new Map<number, string>();
+  const search = async (seed: number): Promise<void> => {
+    const { body } = await sendAdmitted(client, "POST", "search", { vector: documentOf(seed).vector, top_k: 1 });
+    if ((body["results"] as Result[] | undefined)?.[0]?.id !== `d${seed}`) missing.set(seed, JSON.stringify(body));
+  };
+  for (const chunk of toChunks(seeds, 8)) await Promise.all(chunk.map(search));
+  return missing;
+}
+
+function assertNoneMissing(missing: ReadonlyMap<number, string>): true {
+  assert.equal(missing.size, 0, `${missing.size} documents are missing: ${[...missing].slice(0, 3).join("; ")}`);
+  return true;
+}
+
+async function assertReadable(client: VectorClient, seeds: readonly number[]): Promise<void> {
+  for (const seed of seeds.filter((_, at) => at % 50 === 0)) {
+    const { body } = await sendAdmitted(client, "GET", `documents/d${seed}`);
+    assert.equal(body["content"], `document ${seed}`, JSON.stringify(body));
+  }
+}
+
+/** The first search for each document's own vector must find it. */
+export async function assertFound(client: VectorClient, seeds: readonly number[]): Promise<void> {
+  assertNoneMissing(await findMissing(client, seeds));
+  await assertReadable(client, seeds);
+}
+
+/** Like {@link assertFound}, for the time after a fault, while an election or the repair of the graphs may still run. */
+export async function untilFound(client: VectorClient, seeds: readonly number[]): Promise<void> {
+  let remaining = seeds;
+  await until("every document is found by its own vector", 180_000, async () => {
+    const missing = await findMissing(client, remaining);
+    remaining = [...missing.keys()];
+    return assertNoneMissing(missing);
+  });
+  await assertReadable(client, seeds);
 }
 
 /** Writes a point through the Qdrant API, and finds it through both APIs. */

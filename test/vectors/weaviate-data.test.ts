@@ -23,19 +23,6 @@ import {
 
 const quickIndex = { index: { hnsw: { m: 16, ef_construction: 64 } } };
 
-/**
- * After an import or a restore, members are ready before they have compared their replicas with etcd.
- * Does not use `until`, which would also retry a request that fails for another reason.
- */
-async function untilCaughtUp(client: VectorClient): Promise<void> {
-  for (let retries = 60; ; retries -= 1) {
-    const { status, body } = await client.send("GET", "documents?limit=1");
-    if (status === 200) return;
-    assert.ok(retries > 0 && String(body["detail"]).includes("replicas are catching up"), JSON.stringify(body));
-    await delay(1_000);
-  }
-}
-
 test("a single node with 10,000 documents and 8 writers grows to three members", async (t) => {
   const cluster = await GrapeCluster.create(t, 3, { vectors: quickIndex });
   const { running } = cluster;
@@ -65,11 +52,12 @@ test("a single node with 10,000 documents and 8 writers grows to three members",
     running.launch("node-1");
     await running.ready();
   });
+  assert.equal((await client.post("documents/count", { filter: { seed: { $lt: 10_000 } } }))["count"], 10_000);
+  await assertFound(client, seedsOf(0, 50));
   await writers.untilWritten(100);
   await untilRedundant(client, 3);
   const acknowledged = await writers.stop();
   await cluster.untilPlaced("node-3", 3);
-  await untilCaughtUp(cluster.client("node-3"));
   const after = await listAll(cluster.client("node-3"));
   assert.deepEqual(
     after.filter((document) => document.metadata.seed < 10_000),
@@ -142,7 +130,6 @@ test("a backup of more documents than etcd holds passes a drill, and restores to
   assert.equal(drill.code, 0, drill.errors);
 
   const assertRestored = async (target: VectorClient): Promise<void> => {
-    await untilCaughtUp(target);
     assert.deepEqual(await listAll(target), expected);
     assert.deepEqual(await search(target), results);
     assert.equal((await target.send("GET", "collections/large")).body["documents"], 160);

@@ -10,7 +10,17 @@ import { runProcess } from "../backups/restore-support.ts";
 import { run } from "../support/command.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
+import {
+  assertFound,
+  batchOf,
+  documentOf,
+  GrapeCluster,
+  listAll,
+  seedsOf,
+  untilFound,
+  untilRedundant,
+  Writers,
+} from "./grape-cluster.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
@@ -37,7 +47,7 @@ test("every acknowledged document is found by its own vector after 20 kills in t
   await timed(t, "the automatic repair", () => cluster.untilRepaired("node-1", acknowledged.length));
   t.diagnostic(`${acknowledged.length} documents acknowledged`);
   t.diagnostic(`classes: ${(await cluster.readEtcd("node-1", "vectors/weaviate/classes/")).join()}`);
-  for (const id of ids) await assertFound(cluster.client(id), acknowledged);
+  for (const id of ids) await untilFound(cluster.client(id), acknowledged);
 });
 
 test("a vector that a crash has left without links in the graph is repaired automatically", async (t) => {
@@ -73,7 +83,6 @@ test("the only vector of a graph is still found after Weaviate has compacted its
   const cwd = await cluster.weaviateDirectory("node-1");
   await until("the log is compacted", 360_000, () => Promise.resolve(globSync("*/*/main.*/*.snapshot", { cwd })[0]));
   await restart();
-  await untilRedundant(client, 1);
   assert.deepEqual(await client.searchIds({ vector: documentOf(1).vector }), ["d1"]);
 
   await client.post("documents/batch", batchOf(2, 200));
@@ -137,15 +146,10 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   const search = { query: "document", filter: { seed: { $lt: 100 } }, top_k: 200 };
   // Until it has caught up, its searches go to the other replicas.
   assert.deepEqual(await third.searchIds({ ...search, filter: { seed: { $gte: 50, $lt: 100 } } }), []);
-  await timed(t, "searches on the returned member are current", () =>
-    until("node-3 has caught up", 180_000, async () => {
-      for (const id of ids) {
-        assert.deepEqual((await cluster.client(id).searchIds({ ...search, consistency: "all" })).sort(), expected);
-        assert.equal((await cluster.client(id).send("GET", "collections/default")).body["documents"], 250);
-      }
-      return true;
-    }),
-  );
+  for (const id of ids) {
+    assert.deepEqual((await cluster.client(id).searchIds({ ...search, consistency: "all" })).sort(), expected);
+    assert.equal((await cluster.client(id).send("GET", "collections/default")).body["documents"], 250);
+  }
   await cluster.untilRepaired("node-3");
   assert.deepEqual(await cluster.repair("node-3"), {
     node_id: "node-3",
@@ -157,12 +161,12 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   const frozen = await cluster.weaviatePid("node-2");
   process.kill(frozen, "SIGSTOP");
   await timed(t, "a write while a replica is frozen", () => first.post("documents/batch", batchOf(1_000, 10)));
-  await assertFound(cluster.client("node-2"), seedsOf(1_000, 10));
+  await untilFound(cluster.client("node-2"), seedsOf(1_000, 10));
   // Gossip forgets a member after 30 seconds.
   await delay(45_000);
   process.kill(frozen, "SIGCONT");
   await cluster.untilPlaced("node-2", 3);
-  await assertFound(cluster.client("node-2"), seedsOf(1_000, 10));
+  await untilFound(cluster.client("node-2"), seedsOf(1_000, 10));
 
   await Promise.all([running.kill("node-1"), running.kill("node-2")]);
   await delay(10_000);
@@ -184,7 +188,7 @@ test("a member that was down or frozen catches up, and deleted documents stay de
   await cluster.untilPlaced("node-3", 1);
   await untilRedundant(third, 1);
   await third.post("documents/batch", batchOf(2_000, 10));
-  await assertFound(third, [...seedsOf(0, 50), ...seedsOf(100, 200), ...seedsOf(2_000, 10)]);
+  await untilFound(third, [...seedsOf(0, 50), ...seedsOf(100, 200), ...seedsOf(2_000, 10)]);
 });
 
 test("acknowledged writes survive a power failure that discards what Weaviate has not synced", async (t) => {
@@ -205,7 +209,9 @@ test("acknowledged writes survive a power failure that discards what Weaviate ha
     await rename(`${directory}.synced`, directory);
   }
   await cluster.launch(...ids);
-  await assertFound(client, seedsOf(1, 199));
+  assert.equal((await listAll(client)).length, 199);
+  assert.equal((await client.post("documents/count", { filter: { seed: { $lt: 150 } } }))["count"], 149);
+  await untilFound(client, seedsOf(1, 199));
   assert.notDeepEqual(await client.searchIds({ vector: documentOf(0).vector, top_k: 1 }), ["d0"]);
 });
 

@@ -7,7 +7,16 @@ import { setTimeout as delay } from "node:timers/promises";
 import { seededVector } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
+import {
+  assertFound,
+  batchOf,
+  documentOf,
+  GrapeCluster,
+  seedsOf,
+  untilFound,
+  untilRedundant,
+  Writers,
+} from "./grape-cluster.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
@@ -33,7 +42,7 @@ test("a Weaviate that loads for minutes after a crash is not restarted, and the 
     await delay(10_000);
     assert.equal((await running.request("node-3", "/api/v1/health")).status, 200);
     await writers.untilWritten(2);
-    for (const id of ["node-1", "node-2"]) await assertFound(cluster.client(id), [round]);
+    for (const id of ["node-1", "node-2"]) await untilFound(cluster.client(id), [round]);
     const { status, body } = await cluster.client("node-3").send("POST", "search", { query: "document" });
     assert.deepEqual([status, body["code"]], [503, "not-ready"]);
   }

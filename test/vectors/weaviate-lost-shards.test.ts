@@ -4,7 +4,15 @@ import { rm } from "node:fs/promises";
 import { test } from "node:test";
 import { runProcess } from "../backups/restore-support.ts";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant } from "./grape-cluster.ts";
+import {
+  assertFound,
+  batchOf,
+  documentOf,
+  GrapeCluster,
+  seedsOf,
+  untilFound,
+  untilRedundant,
+} from "./grape-cluster.ts";
 
 async function destroyDisks({ running }: GrapeCluster, ...ids: string[]): Promise<void> {
   for (const id of ids) await running.kill(id);
@@ -70,7 +78,7 @@ for (const [cause, replicas, loseShard] of [
     if (loseShard === recoverQuorum) {
       const accept = { method: "POST", body: { accept_partial_data: true } };
       await cluster.running.expectOk("node-2", "/admin/cluster/repair", accept);
-      await assertFound(client, seedsOf(100, 100));
+      await untilFound(client, seedsOf(100, 100));
       await assertHealth(/^degraded: .*documents are lost/);
     }
 

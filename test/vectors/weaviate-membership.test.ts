@@ -4,7 +4,16 @@ import { rm } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { timed, until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, seedsOf, untilRedundant, Writers } from "./grape-cluster.ts";
+import {
+  assertFound,
+  batchOf,
+  documentOf,
+  GrapeCluster,
+  seedsOf,
+  untilFound,
+  untilRedundant,
+  Writers,
+} from "./grape-cluster.ts";
 
 const initial = Array.from({ length: 500 }, (_, seed) => seed);
 
@@ -80,7 +89,7 @@ test("a member that has lost its disk gets its replicas back, and the cluster sh
   await cluster.untilPlaced("node-2", 1);
   await running.kill("node-2");
   await cluster.launch("node-2");
-  await assertFound(cluster.client("node-2"), [...initial, ...acknowledged]);
+  await untilFound(cluster.client("node-2"), [...initial, ...acknowledged]);
   await cluster.client("node-2").post("collections", { name: "afterwards" });
   assert.equal((await cluster.repair("node-2")).state, "completed");
 });
@@ -100,7 +109,7 @@ test("two members lose their disks in a row, and have all documents once they re
   await running.kill("node-1");
   const acknowledged = await writers.stop();
   await untilRedundant(cluster.client("node-2"), 2);
-  for (const id of ["node-2", "node-3"]) await assertFound(cluster.client(id), [...initial, ...acknowledged]);
+  for (const id of ["node-2", "node-3"]) await untilFound(cluster.client(id), [...initial, ...acknowledged]);
 });
 
 test("a write does not wait for a Raft leader of Weaviate that has died", async (t) => {
@@ -151,7 +160,7 @@ for (const replicas of [1, 3]) {
     t.diagnostic(`searches: ${JSON.stringify(searches)}`);
     assert.equal(searches.wrong, 0);
     await cluster.untilOffloaded("node-2");
-    await assertFound(cluster.client("node-4"), [...initial, ...acknowledged]);
+    await untilFound(cluster.client("node-4"), [...initial, ...acknowledged]);
     assert.equal((await cluster.repair("node-4")).state, "completed");
     if (replicas > 1) return;
 
@@ -196,6 +205,6 @@ test("a gateway writes and searches through the members' Weaviate", async (t) =>
   await client.post("documents/batch", batchOf(0, 100));
   await cluster.untilOffloaded("node-1");
   await running.kill("node-1");
-  await assertFound(client, seedsOf(0, 100));
+  await untilFound(client, seedsOf(0, 100));
   await assert.rejects(cluster.weaviatePid(gateway.id), { code: "ENOENT" });
 });
