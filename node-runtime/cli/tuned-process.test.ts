@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -38,3 +38,20 @@ test("responses keep fast properties regardless of when the first full GCs run",
   const words = [...getProcessSettings([]).flags, "--expose-gc", "--allow-natives-syntax", "--eval", script];
   assert.equal(execFileSync(process.execPath, words, { encoding: "utf8", env: {} }), "true\n");
 });
+
+test(
+  "lookups of ten unresponsive names do not delay that of another name",
+  { skip: process.platform !== "linux" },
+  (t) => {
+    // glibc opens this file before it queries DNS for a name without dots, and a FIFO without a writer blocks it.
+    const aliases = join(folderFor(t), "aliases");
+    execFileSync("mkfifo", [aliases]);
+    const script = `
+    const exit = (text) => (fs.writeSync(1, text), process.kill(process.pid, "SIGKILL"));
+    for (let n = 0; n < 10; n += 1) dns.lookup("unresponsive" + n, () => exit("not blocked"));
+    dns.lookup("localhost", () => exit("resolved"));`;
+    const env = { ...getProcessSettings([]).environment, HOSTALIASES: aliases };
+    const options = { env, encoding: "utf8", timeout: 30_000, killSignal: "SIGKILL" } as const;
+    assert.equal(spawnSync(process.execPath, ["--eval", script], options).stdout, "resolved");
+  },
+);

@@ -61,19 +61,25 @@ interface ProcessSettings {
   environment: Record<string, string>;
 }
 
+/**
+ * Half of these threads may resolve names. With the default of four, the names of regions that do not exist yet block both
+ * until they time out, and a restarted member cannot connect to the other members meanwhile.
+ */
+const threadPool = { UV_THREADPOOL_SIZE: "24" };
+
 const profiles: Readonly<Record<MemoryProfile, ProcessSettings>> = {
   default: {
     flags: [...commonFlags, ...smallHeapFlags],
-    environment: { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) },
+    environment: { ...threadPool, MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) },
   },
   proxy: {
     flags: [...commonFlags, ...smallHeapFlags, ...largeBodyFlags, ...inliningFlags],
-    environment: { MALLOC_ARENA_MAX: "2" },
+    environment: { ...threadPool, MALLOC_ARENA_MAX: "2" },
   },
   // Large bodies count as heap growth, so the heap gets more headroom, and the workload collects their chunks itself.
   blobs: {
     flags: [...commonFlags, ...largeBodyFlags, "--heap-growing-percent=100", "--expose-gc"],
-    environment: { MALLOC_ARENA_MAX: "2" },
+    environment: { ...threadPool, MALLOC_ARENA_MAX: "2" },
   },
 };
 

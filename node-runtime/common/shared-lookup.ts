@@ -6,12 +6,12 @@ import { Mutex } from "./mutex.ts";
 type Callback = Parameters<LookupFunction>[2];
 
 const pending = new Map<string, Callback[]>();
-/** The names whose DNS server did not respond last time. They take turns, which leaves one lookup for all other names. */
+/** The names whose DNS server did not respond last time. They take turns, which leaves the other threads free. */
 const unresponsive = new Set<string>();
 const unresponsiveMutex = new Mutex();
 
 /**
- * Concurrent lookups of one name share a result. The process runs only two lookups at a time, and one for a stopped container
+ * Concurrent lookups of one name share a result. The process runs only a few lookups at a time, and one for a stopped container
  * can take ten seconds, so repeated attempts to reach a lost node would block connections to the healthy ones.
  */
 export const sharedLookup: LookupFunction = (host, options, callback) => {

@@ -55,7 +55,7 @@ type SpaceGuard = (directory: string) => { take(bytes: number): Promise<void> };
 export class FilesystemObjectStore implements ObjectStore {
   readonly owner: StoreOwner;
   readonly description: string;
-  /** Each request to a hung mount blocks one of libuv's four threads, which the node needs too. */
+  /** Each request to a hung mount blocks one of libuv's threads, which the node needs too. */
   readonly concurrency = 2;
   readonly #path: string;
   readonly #guardSpace: SpaceGuard | undefined;

@@ -7,7 +7,7 @@ const idleMilliseconds = 300_000;
 const probeMilliseconds = 10_000;
 
 /**
- * The operations that timed out and are still pending, by location. On a file system each blocks one of libuv's four
+ * The operations that timed out and are still pending, by location. On a file system each blocks one of libuv's
  * threads, so the location gets no new requests until they finish.
  */
 const stalled = new Map<string, Set<Promise<unknown>>>();
