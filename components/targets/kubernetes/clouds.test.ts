@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import { camelCase, layer, mapAt } from "@quorumkit/schema";
 import { readStackCluster } from "../../../test/support/stack-files.ts";
 import type { Override } from "../../plan/args/overrides.ts";
+import { planDrainHook } from "./addons/drain.ts";
 import { type Endpoint, findDeniedSide, type Policy } from "./addons/policy-problems.ts";
 import { getObjectFields } from "./addons/testing/layouts.ts";
 import { getObject, getObjectSpec } from "./nodes/testing/layouts.ts";
@@ -210,9 +211,18 @@ describe("rolling updates behind an NLB", () => {
       const pod = getObjectFields(objects, "load-balancer").spec.template?.spec;
       return [pod?.containers[0]?.["lifecycle"], pod?.["terminationGracePeriodSeconds"]];
     };
-    assert.deepEqual(timing(west), [{ preStop: { sleep: { seconds: 150 } } }, 185]);
+    const services = ["public", "load-balancer"].map((name) => `coordinator-${name}.coordinator.svc.cluster.local`);
+    assert.deepEqual(timing(west), [{ preStop: planDrainHook({ seconds: 150, services }) }, 185]);
     assert.match(annotationsOf(west, "public")[`${aws}target-group-attributes`] ?? "", /timeout_seconds=185,/);
     assert.deepEqual(timing(plan(single)), [{ preStop: { sleep: { seconds: 5 } } }, 40]);
+  });
+
+  test("a destroy deletes the pods' Services first, which ends the drain", () => {
+    const dependents = west.objects.filter(({ after }) => after.includes("load-balancer"));
+    assert.deepEqual(
+      dependents.map(({ manifest }) => `${manifest.kind} ${manifest.metadata.name}`),
+      ["Service coordinator-load-balancer", "Service coordinator-public"],
+    );
   });
 });
 

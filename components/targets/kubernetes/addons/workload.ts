@@ -5,6 +5,7 @@ import type { PlannedService } from "../../../plan/service.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { claimSpec, planObject, podLabels, escapeExpansion, servicePort } from "../common.ts";
+import type { Drain } from "./drain.ts";
 import { planFiles, planMounts } from "./files.ts";
 import { podSpec } from "./pod.ts";
 
@@ -19,8 +20,8 @@ export interface WorkloadOptions {
   existingConfigMaps?: Readonly<Record<string, string>>;
   /** Size of each volume. Default: 1Gi. */
   volumeSize?: string;
-  /** Seconds that a terminating pod keeps serving. Default: 0. */
-  drainSeconds?: number;
+  /** How long a terminating pod keeps serving. Default: it stops at once. */
+  drain?: Drain;
   /** Annotations of the Deployment or StatefulSet. */
   annotations?: Readonly<Record<string, string>>;
   /** Keys of the objects that it depends on. */
@@ -43,7 +44,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
     layout.spec,
     service.hostPaths.map(({ path }) => path),
   );
-  const { replicas = 1, sidecars = [], drainSeconds = 0, annotations = {}, after = [], volumeSize = "1Gi" } = options;
+  const { replicas = 1, sidecars = [], drain, annotations = {}, after = [], volumeSize = "1Gi" } = options;
   const selector = { matchLabels: selectorLabels(layout.spec, component) };
   const template = {
     metadata: {
@@ -60,7 +61,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
         ...service.volumes.map(({ path }, position) => ({ name: claimName(position), mountPath: path })),
       ],
       environment: environment.variables,
-      drainSeconds,
+      drain,
       replicas,
     }),
   };
