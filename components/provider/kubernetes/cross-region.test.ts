@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { beforeEach, test } from "node:test";
+import { beforeEach, describe, test } from "node:test";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { ReadyResponse } from "../node/ready.ts";
 import { membersBefore } from "./members-before.ts";
@@ -47,10 +47,8 @@ const api: NodeApi = {
 const withNodes: WithNodes = (_kubernetes, _namespace, members, work) =>
   work(members.map(({ id, checksum }) => ({ id, address: "http://127.0.0.1:4711", checksum })));
 const deps = { connect: () => Promise.resolve(kubernetes), withNodes, api: () => api };
-const ready = membersReady({
-  ...deps,
-  timings: { pollMs: 5, reportMs: 20, stuckMs: 60_000, configSyncMs: 60_000, failingMs: 30 },
-});
+const timings = { pollMs: 5, reportMs: 20, stuckMs: 60_000, configSyncMs: 60_000, failingMs: 30 };
+const ready = membersReady({ ...deps, timings });
 const before = membersBefore({ ...deps, now: () => 0 });
 
 function pod(parts: PodOptions = {}): void {
@@ -131,6 +129,31 @@ test("restarts a member anyway if the quorum is already lost", async () => {
   await before.create(context, inputs);
   await ready.create(context, inputs);
   assert.equal(kubernetes.removed.length, 1);
+});
+
+describe("an outdated member that has not been unready for long", () => {
+  const patient = membersReady({ ...deps, timings: { ...timings, failingMs: 60_000 } });
+
+  beforeEach(() => {
+    pod({ revision: "r0", rolls: "old", ready: false });
+  });
+
+  test("is replaced at once if it waits for other regions to bootstrap, because it has no vote", async () => {
+    response = { ready: false, waitingForMembers: true, reasons: ["waits for orders-eu-1: its name is unknown"] };
+    await patient.create(context, { ...inputs, readyTimeout: "10s" });
+    assert.equal(kubernetes.removed.length, 1);
+  });
+
+  for (const [reason, waitingForMembers] of [
+    ["the store takes no writes: this node's etcd member knows of no leader", false],
+    ["the store is not responding yet: timeout", true],
+  ] as const) {
+    test(`is not replaced if it may vote: ${reason}`, async () => {
+      response = { ready: false, waitingForMembers, reasons: [reason] };
+      await assert.rejects(patient.create(context, { ...inputs, readyTimeout: "50ms" }), /not been replaced yet/);
+      assert.deepEqual(kubernetes.removed, []);
+    });
+  }
 });
 
 test("rejects a change in the number of voters", async () => {

@@ -13,10 +13,16 @@ export function isWaitingForMembers({ node, response }: MemberStatus): boolean {
   return response.waitingForMembers || response.reasons.some((reason) => reason.includes("knows of no leader"));
 }
 
+/** Returns the remote members without which a node cannot bootstrap or join the cluster. If there are any, it has no vote yet. */
+export function listAwaitedMembers({ response }: MemberStatus, remoteMembers: RemoteMembers = []): RemoteMembers {
+  return remoteMembers.filter(({ id }) => response?.reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));
+}
+
 /** Returns a line with the hosts and ports of the members that the node waits for, or of all remote members if it names none. */
-export function describeWaiting({ node, response }: MemberStatus, remoteMembers: RemoteMembers): string {
+export function describeWaiting(status: MemberStatus, remoteMembers: RemoteMembers): string {
+  const { node, response } = status;
   const reasons = response?.reasons ?? [];
-  const named = remoteMembers.filter(({ id }) => reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));
+  const named = listAwaitedMembers(status, remoteMembers);
   const endpoints = (named.length > 0 ? named : remoteMembers).map(
     ({ host, ports }) => `${host} (TCP ${ports.join(", ")})`,
   );

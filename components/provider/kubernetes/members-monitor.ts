@@ -16,7 +16,13 @@ import {
 } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
 import { forceHint, getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
-import { describeWaiting, type RemoteMembers, findQuorumBlocker, isWaitingForMembers } from "./cross-region.ts";
+import {
+  describeWaiting,
+  type RemoteMembers,
+  findQuorumBlocker,
+  isWaitingForMembers,
+  listAwaitedMembers,
+} from "./cross-region.ts";
 import type { KubernetesClient } from "./connection.ts";
 import {
   corePath,
@@ -227,11 +233,12 @@ export class MembersMonitor {
       const pod = pods[index];
       const ready = this.#isServing(memberStatus, pod);
       const unreachable = views.some((seen) => seen.id === id && seen.unreachable === true);
+      const hasNoVote = listAwaitedMembers(memberStatus, this.#options.elsewhere).length > 0;
       return {
         id,
         outdated: pod !== undefined && pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired),
         ready,
-        up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable),
+        up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable && !hasNoVote),
         behind: describeBacklog(id, memberStatus.response?.redundancy) !== undefined,
         failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.timings.failingMs,
       };
