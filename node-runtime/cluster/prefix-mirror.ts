@@ -53,6 +53,11 @@ export class PrefixMirror<Value> {
     return this.#entries;
   }
 
+  /** Whether the initial list has been read. */
+  get isListed(): boolean {
+    return this.#listed;
+  }
+
   /** Resolves after the initial list, or on close. */
   get ready(): Promise<void> {
     return this.#firstList.promise;

@@ -78,6 +78,8 @@ export interface AnnouncedBackend {
   reason: string | null;
   /** A recent crash of a managed Ollama or of one of its model runners, in one sentence. */
   crash?: string | undefined;
+  /** When its node began to poll it, as long as no poll has listed its models. `models` says nothing until then. */
+  unlistedSince?: number | undefined;
   /** Only those that pass `filter`. */
   models: readonly ModelCopy[];
   /** Copies that a change through the gateway has replaced or deleted. The fleet moves them here from `models`. */
@@ -188,6 +190,8 @@ export interface Fleet {
   holders(model: string): readonly Backend[];
   /** Returns a copy of the served build; undefined if no backend has the model. */
   served(model: string): ModelCopy | undefined;
+  /** Returns whether a model that no backend is known to have can be reported as missing. */
+  isCatalogComplete(): boolean;
   /** Polls a local backend now, for example after a pull, and announces any changes. */
   refresh(name: string): Promise<void>;
   /**

@@ -125,14 +125,12 @@ interface RequestedModel {
   mayUse: (model: string) => boolean;
 }
 
+type Catalog = Pick<Fleet, "models" | "holders" | "isCatalogComplete">;
+
 const maxBackendsShown = 5;
 
 /** Converts a scheduler error to an ApiProblem. Returns other errors unchanged. */
-export function placementProblem(
-  error: unknown,
-  requested: RequestedModel,
-  fleet: Pick<Fleet, "models" | "holders">,
-): unknown {
+export function placementProblem(error: unknown, requested: RequestedModel, fleet: Catalog): unknown {
   if (error instanceof UnknownModelError) return unknownModel(requested, fleet);
   if (error instanceof NoBackendError) {
     const detail = `none of the model servers that have '${requested.model}' is available; try again`;
@@ -152,14 +150,19 @@ export async function retryIfUnknown<Result>(
   try {
     return await operation();
   } catch (error) {
-    if (!(error instanceof ApiProblem) || error.code !== "unknown-model") throw error;
+    if (!(error instanceof ApiProblem) || !(error.cause instanceof UnknownModelError)) throw error;
   }
   await refreshModels();
   return operation();
 }
 
-/** Creates a 404 that lists the most similar model names and their backends. */
-export function unknownModel({ model, mayUse }: RequestedModel, fleet: Pick<Fleet, "models" | "holders">): ApiProblem {
+/** Creates a 404 that lists the most similar model names and their backends, or a 503 if the model may yet appear. */
+export function unknownModel({ model, mayUse }: RequestedModel, fleet: Catalog): ApiProblem {
+  const cause = new UnknownModelError(model);
+  if (!fleet.isCatalogComplete()) {
+    const detail = `a model server that may have '${displayName(model)}' has not listed its models yet; try again`;
+    return inferenceProblem("no-backend", detail, { headers: { "retry-after": "1" }, cause });
+  }
   const known = fleet.models().filter(mayUse);
   const allowed = { models: () => known, holders: (name: string) => fleet.holders(name) };
   const near = nearestModels(model, allowed).map(({ name, backends }) => {
@@ -173,6 +176,7 @@ export function unknownModel({ model, mayUse }: RequestedModel, fleet: Pick<Flee
         : "no model server has any model";
   return inferenceProblem("unknown-model", `model '${displayName(model)}' not found, try pulling it first; ${hint}`, {
     members: { field: "model" },
+    cause,
   });
 }
 

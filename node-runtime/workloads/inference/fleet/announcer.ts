@@ -26,6 +26,7 @@ const announcementSchema = z.object({
   healthy: z.boolean(),
   reason: z.string().nullable(),
   crash: z.string().optional(),
+  unlisted_since: z.number().optional(),
   models: z.array(
     z.object({
       name: z.string(),
@@ -65,6 +66,7 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving: boolean): str
     node_id: backend.nodeId,
     node_url: backend.nodeUrl,
     max_concurrent: backend.maxConcurrent,
+    unlisted_since: backend.unlistedSince,
     models: backend.models.map(({ loaded, ...copy }) => ({
       ...copy,
       size: copy.sizeBytes,
@@ -88,7 +90,7 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving: boolean): str
 export function parseAnnouncement(text: string): Announcement | undefined {
   const { data } = announcementSchema.safeParse(parseJson(text));
   if (data === undefined) return undefined;
-  const { node_id, node_url, max_concurrent, offers_blocks, runners, leaving = false, ...rest } = data;
+  const { node_id, node_url, max_concurrent, unlisted_since, offers_blocks, runners, leaving = false, ...rest } = data;
   const backend: AnnouncedBackend = {
     ...rest,
     id: `${node_id}/${data.name}`,
@@ -97,6 +99,7 @@ export function parseAnnouncement(text: string): Announcement | undefined {
     maxConcurrent: max_concurrent,
     models: data.models.map(toModelCopy),
     offersBlocks: offers_blocks ?? false,
+    ...(unlisted_since !== undefined && { unlistedSince: unlisted_since }),
     ...(runners && { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
   };
   return { backend, leaving };

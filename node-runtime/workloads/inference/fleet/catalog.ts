@@ -13,6 +13,19 @@ export interface CatalogEntry<Holder> {
   served: ModelCopy;
 }
 
+/** How long a backend may take to list its models for the first time. After that, it is down rather than starting. */
+const startLimitMilliseconds = 60_000;
+
+export function isStarting({ unlistedSince }: Backend, now: number): boolean {
+  return unlistedSince !== undefined && now - unlistedSince < startLimitMilliseconds;
+}
+
+/** A backend that stays down is ignored if there are others, because clients pull a model only after a 404. */
+export function areModelsKnown(backends: readonly Backend[], now: number): boolean {
+  if (backends.some((backend) => isStarting(backend, now))) return false;
+  return backends.length === 0 || backends.some(({ unlistedSince }) => unlistedSince === undefined);
+}
+
 /** Keyed by {@link modelKey}. */
 export function buildCatalog<Holder extends Backend>(backends: readonly Holder[]): Map<string, CatalogEntry<Holder>> {
   return new Map(

@@ -10,6 +10,7 @@ import {
   liveBackend,
   openTestStore,
   startStubOllama,
+  type StubOllama,
   tagEntry,
   testSettings,
   waitForFleet,
@@ -19,21 +20,42 @@ import {
  * Starts a node with one backend.
  * @param peer the only other node, which it can call
  */
-async function startNode(t: TestContext, store: Store, nodeId: string, peer: { url: string }) {
-  const stub = await startStubOllama(t);
+async function startNode(t: TestContext, store: Store, nodeId: string, peer: { url: string }, backend?: StubOllama) {
+  const stub = backend ?? (await startStubOllama(t));
   const settings = testSettings({ backends: [{ name: "local", url: stub.url }] });
   const { fleet } = createFleet(t, store, { nodeId, settings: () => settings });
   await fleet.start();
   const client = {
     getFromNode: (_url: string, path: string, signal: AbortSignal) => request(peer.url + path, { signal }),
   };
-  const discovery = new ModelDiscovery({ fleet, client, intervalMilliseconds: 20, timeoutMilliseconds: 30_000 });
+  const discovery = new ModelDiscovery({
+    now: Date.now,
+    fleet,
+    client,
+    intervalMilliseconds: 20,
+    timeoutMilliseconds: 30_000,
+  });
   const app = fastify({ forceCloseConnections: true });
   discovery.routes(app);
   t.after(() => app.close());
   const polls = () => stub.received.filter((path) => path === "/api/tags").length;
   return { stub, fleet, discovery, polls, url: await app.listen({ port: 0, host: "127.0.0.1" }) };
 }
+
+test("another node's backend leaves the catalog incomplete until a refresh has listed it", async (t) => {
+  const store = await openTestStore(t);
+  const peer = { url: "" };
+  const near = await startNode(t, store, "node-1", peer);
+  const stub = await startStubOllama(t, ["late:1"]);
+  await stub.stop();
+  peer.url = (await startNode(t, store, "node-2", near, stub)).url;
+  await waitForFleet(near.fleet, () => near.fleet.list().length === 2);
+  assert.equal(near.fleet.isCatalogComplete(), false);
+  await stub.start();
+  await near.discovery.refresh();
+  assert.equal(near.fleet.holders("late:1").length, 1);
+  assert.equal(near.fleet.isCatalogComplete(), true);
+});
 
 test("a refresh finds new models on the backends of all nodes, and tolerates a node that is down", async (t) => {
   const store = await openTestStore(t);
@@ -75,7 +97,9 @@ test("a refresh does not wait for a backend that has stopped responding", async 
     onChange: () => () => undefined,
   };
   const client = { getFromNode: () => assert.fail("there is no other node") };
-  const refreshed = new ModelDiscovery({ fleet, client, timeoutMilliseconds: 10 }).refresh().then(() => "refreshed");
+  const refreshed = new ModelDiscovery({ now: Date.now, fleet, client, timeoutMilliseconds: 10 })
+    .refresh()
+    .then(() => "refreshed");
   const limit = new AbortController();
   assert.equal(await Promise.race([refreshed, delay(30_000, "hung", { signal: limit.signal })]), "refreshed");
   limit.abort();

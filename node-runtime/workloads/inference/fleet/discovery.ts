@@ -3,7 +3,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
 import * as z from "zod";
 import type { BackendClient } from "../proxy/backend-client.ts";
-import type { Fleet } from "../types.ts";
+import type { Backend, Fleet } from "../types.ts";
+import { isStarting } from "./catalog.ts";
 
 const refreshPath = "/api/v1/inference/refresh";
 const refreshResponse = z.object({ models: z.array(z.string()) });
@@ -11,6 +12,7 @@ const refreshResponse = z.object({ models: z.array(z.string()) });
 interface ModelDiscoveryOptions {
   fleet: Pick<Fleet, "list" | "holders" | "refresh" | "onChange">;
   client: Pick<BackendClient, "getFromNode">;
+  now: () => number;
   /** Minimum time between two polls of a backend, however many requests and nodes ask. Default 500. */
   intervalMilliseconds?: number;
   /** How long a refresh waits for backends, nodes and the store. Default 2,000. */
@@ -18,7 +20,7 @@ interface ModelDiscoveryOptions {
 }
 
 export class ModelDiscovery {
-  /** Updates this node's catalog with the models that the healthy backends of all nodes have now. Never rejects. */
+  /** Updates this node's catalog with the models that the healthy or starting backends of all nodes have now. Never rejects. */
   readonly refresh: () => Promise<void>;
   readonly #options: ModelDiscoveryOptions;
   readonly #pollLocal: () => Promise<unknown>;
@@ -29,7 +31,7 @@ export class ModelDiscovery {
     this.refresh = throttle(() => this.#refreshCluster(), intervalMilliseconds);
     this.#pollLocal = throttle(() => {
       // Mistyped names must not use up the rate limit of a hosted API.
-      const polled = fleet.list().filter(({ local, healthy, api }) => local && healthy && api === "ollama");
+      const polled = this.#listResponsive().filter(({ local, api }) => local && api === "ollama");
       return Promise.allSettled(polled.map(({ name }) => fleet.refresh(name)));
     }, intervalMilliseconds);
   }
@@ -44,15 +46,19 @@ export class ModelDiscovery {
     });
   }
 
+  /** Omits the backends that are down, because a request would wait for them in vain. */
+  #listResponsive(): Backend[] {
+    const { fleet, now } = this.#options;
+    return fleet.list().filter((backend) => backend.healthy || isStarting(backend, now()));
+  }
+
   async #refreshCluster(): Promise<void> {
     const { fleet, timeoutMilliseconds = 2_000 } = this.#options;
     const signal = AbortSignal.timeout(timeoutMilliseconds);
     const timeout = new Promise((resolve) => {
       signal.addEventListener("abort", resolve, { once: true });
     });
-    const nodeUrls = new Set(
-      fleet.list().flatMap(({ local, healthy, nodeUrl }) => (!local && healthy ? [nodeUrl] : [])),
-    );
+    const nodeUrls = new Set(this.#listResponsive().flatMap(({ local, nodeUrl }) => (local ? [] : [nodeUrl])));
     const [lists] = await Promise.all([
       Promise.all(Array.from(nodeUrls, (url) => this.#pollNode(url, signal))),
       Promise.race([this.#pollLocal(), timeout]),

@@ -19,7 +19,7 @@ import { registerFleetMetrics } from "../metrics.ts";
 import { createAnnouncer } from "./announcer.ts";
 import { BreakerProber } from "./breaker-prober.ts";
 import { fetchBackendStatus, checkUp, type FetchJson } from "./health-checks.ts";
-import { type CatalogEntry, buildCatalog } from "./catalog.ts";
+import { areModelsKnown, type CatalogEntry, buildCatalog } from "./catalog.ts";
 import { BackendDirectory, DrainRegistry, mergeBackends } from "./directory.ts";
 import type { GpuHistory } from "./gpu.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
@@ -152,6 +152,10 @@ export class ClusterFleet implements Fleet {
 
   served(model: string): ModelCopy | undefined {
     return this.#findEntry(model)?.served;
+  }
+
+  isCatalogComplete(): boolean {
+    return this.#directory.isListed && areModelsKnown(this.#list, this.#options.now());
   }
 
   #findEntry(model: string): CatalogEntry<LiveBackend> | undefined {

@@ -30,6 +30,14 @@ const denialReportMilliseconds = 60_000;
 /** Minimum slow-start factor, so that a recovered backend gets some requests. */
 const minWarmth = 0.1;
 
+const absentFields = {
+  superseded: undefined,
+  filter: undefined,
+  gpu: undefined,
+  crash: undefined,
+  unlistedSince: undefined,
+} satisfies Partial<AnnouncedBackend>;
+
 export interface BackendEvents {
   /** Its breaker opened, closed, or can be probed. */
   breakerChanged: (backend: LiveBackend) => void;
@@ -76,6 +84,7 @@ export class LiveBackend implements Backend {
   healthy = false;
   reason!: string | null;
   crash: string | undefined;
+  unlistedSince: number | undefined;
   models!: readonly ModelCopy[];
   superseded: AnnouncedBackend["superseded"];
   filter: ModelGlobs | undefined;
@@ -134,7 +143,7 @@ export class LiveBackend implements Backend {
     if (runners !== undefined) this.memory.applyAnnounced(runners.loadOptions, now, this.#assumeLoadedFor);
     this.#reportedLoadingAt = runners?.loading === true ? (this.#reportedLoadingAt ?? now) : undefined;
     // An optional field that the announcement lacks must not keep its old value.
-    Object.assign(this, { superseded: undefined, filter: undefined, gpu: undefined, crash: undefined }, fields);
+    Object.assign(this, absentFields, fields);
     this.memory.alwaysLoaded = announced.api === "openai";
     this.hash = serverHash(announced);
     this.local = local;

@@ -9,7 +9,9 @@ import { checkApiKey, fetchBackendStatus, describeFailure } from "./health-check
 
 const pollTimeoutMilliseconds = 5_000;
 
-type PolledState = Readonly<Pick<AnnouncedBackend, "version" | "healthy" | "reason" | "models" | "crash">>;
+type PolledState = Readonly<
+  Pick<AnnouncedBackend, "version" | "healthy" | "reason" | "models" | "crash" | "unlistedSince">
+>;
 
 interface LocalBackendsOptions extends FleetOptions {
   /** Called after each poll that changed the state. */
@@ -20,7 +22,7 @@ interface LocalBackendsOptions extends FleetOptions {
 
 class BackendPoller {
   settings: BackendSettings;
-  state: PolledState = { version: null, healthy: false, reason: "it has not been checked yet", models: [] };
+  state: PolledState;
   /** The key is checked only when in doubt, because each check shows up as an error in the server's log. */
   keyChecked = false;
   readonly #options: LocalBackendsOptions;
@@ -33,6 +35,8 @@ class BackendPoller {
   constructor(settings: BackendSettings, options: LocalBackendsOptions) {
     this.#options = options;
     this.settings = settings;
+    const reason = "it has not been checked yet";
+    this.state = { version: null, healthy: false, reason, models: [], unlistedSince: options.now() };
   }
 
   start(): void {
@@ -84,11 +88,11 @@ class BackendPoller {
     const { url, api, apiKey } = this.settings;
     const checksKey = api === "openai" && !(this.keyChecked && before.healthy);
     this.keyChecked = true;
-    let known = markUnloaded(before);
+    let known = { models: markUnloaded(before), unlistedSince: before.unlistedSince };
     try {
       const signal = AbortSignal.any([timeout, this.#stop.signal]);
       const { version, models } = await fetchBackendStatus(fetchJson, { url, api, models: before.models }, signal);
-      known = models;
+      known = { models, unlistedSince: undefined };
       if (checksKey) await checkApiKey(fetchJson, url, signal);
       this.#timeouts = 0;
       this.#setState({ version, healthy: true, reason: null, models });
@@ -103,9 +107,9 @@ class BackendPoller {
       }
       this.#setState({
         ...before,
+        ...known,
         healthy: false,
         reason: describeFailure(error, timeout.aborted, apiKey !== undefined),
-        models: known,
       });
       // The breaker stays closed for a rejected key, so only the polls, at their shorter interval, notice the recovery.
       if (checksKey && before.healthy) this.wake();

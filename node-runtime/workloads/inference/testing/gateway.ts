@@ -163,6 +163,7 @@ function testFleet(backends: Backend[]): TestFleet {
     models: () => [...new Set(fleet.backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
     holders: (model) => buildCatalog(fleet.backends).get(modelKey(model))?.holders ?? [],
     served: (model) => buildCatalog(fleet.backends).get(modelKey(model))?.served,
+    isCatalogComplete: () => true,
     refresh: (name) => {
       fleet.refreshed.push(name);
       return Promise.resolve();

@@ -92,6 +92,10 @@ export class TestFleet implements Fleet {
     return this.#backends.filter(({ models }) => models.some(({ name }) => name === model));
   }
 
+  isCatalogComplete(): boolean {
+    return true;
+  }
+
   async refresh(name: string): Promise<void> {
     this.refreshed.push(name);
     await this.onRefresh(name);
