@@ -53,7 +53,6 @@ test("a token has only its scopes and its key's rights, works only in the regist
     client: anonymous,
     skipHours,
   } = await startClockedNode(t, { public_repositories: ["library/*"] }, { security });
-  await until("tokens are available", 60_000, () => getToken(address, undefined));
   for (const name of ["a", "b", "library/c"]) await new Client(address, basic("ci")).pushImage(name, "v1");
   const challengeOf = async (client: Client, method: string, path: string) =>
     (await client.expect(401, method, path)).headers.get("www-authenticate")?.replace(/^.*service="maif",/, "");
@@ -117,7 +116,7 @@ test("an Ollama signature counts only for this registry, and a download URL only
 
 test("revoking a key ends its tokens at once, and the challenge names only an address that is known", async (t) => {
   const node = await SingleNode.start(t, { security });
-  const { client } = await until("tokens are available", 60_000, () => getToken(node.setup, "ci"));
+  const { client } = await getToken(node.setup, "ci");
   await client.expect(200, "GET", "/v2/");
   const realmFor = async (headers: Record<string, string>) => {
     const response = await new Promise<IncomingMessage>((resolve) =>

@@ -145,6 +145,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     name: "artifacts",
     quotaPrefixes: [keys.upload(), keys.links, keys.names],
     start: async () => {
+      await tokens.start();
       await files.prepare();
       if (storesOriginals && options.directory !== undefined) {
         directoryLock ??= lockBlockDirectory(options.directory);

@@ -5,6 +5,7 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { ApiProblem } from "../../../http/problem.ts";
+import { StoreFullError } from "../../../store/errors.ts";
 import { areAllNodesCurrent, type ArtifactContext } from "../context.ts";
 import { decode, keys } from "../layout.ts";
 import { ensureRandom } from "../transactions.ts";
@@ -50,6 +51,17 @@ export class Tokens {
   /** Whether every node will accept a token. */
   get areAvailable(): boolean {
     return this.#key !== undefined && areAllNodesCurrent(this.#deps);
+  }
+
+  /**
+   * Loads the key before the node serves. If there is none and the store refuses a new one, because it is full or the region
+   * is no longer the primary, the node must still start.
+   * @throws StoreError
+   */
+  async start(): Promise<void> {
+    await this.refreshKey().catch((error: unknown) => {
+      if (!(error instanceof StoreFullError || error instanceof ApiProblem)) throw error;
+    });
   }
 
   /**
