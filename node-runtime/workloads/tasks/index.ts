@@ -48,9 +48,10 @@ function createComponents(node: NodeContext) {
     recent.put(located);
     sweeper.scheduleFor(located);
   };
+  const settings = liveSettings(node.config, taskSettings);
   const context: TaskContext = {
     ...node,
-    settings: liveSettings(node.config, taskSettings),
+    settings,
     metrics,
     committer,
     reader: new TaskReader(store),
@@ -59,7 +60,7 @@ function createComponents(node: NodeContext) {
     ledgers: new LedgerReader({ store, committer, nodeId, now }),
     maintenance: new MaintenanceMode(store, committer, now),
     policies: new TypePolicies({ ...node, committer }),
-    counts: new TypeCounts(node),
+    counts: new TypeCounts({ ...node, settings }),
   };
   const trimmer = new LogTrimmer(context);
   const uptime = new UptimeTracker(context);

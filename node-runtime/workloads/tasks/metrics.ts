@@ -9,6 +9,9 @@ import { errorReasons, taskStatuses, type TaskState } from "./task.ts";
 import type { Transition } from "./transitions.ts";
 import type { StatusCounts } from "./types/type-counts.ts";
 
+/** How long a scrape waits for the counts by type. */
+const scrapeWaitMilliseconds = 5_000;
+
 /** Clients choose the types, so their number must be bounded here. */
 const maxTypeLabels = 100;
 
@@ -111,7 +114,7 @@ function registerTypeGauges(metrics: Metrics, deps: TaskComponents): void {
   // All nodes label the same types, so that queries can take the maximum over the nodes.
   const readTypes = oncePerScrape(async () => {
     const unfinished = ({ pending, running, scheduled }: StatusCounts): number => pending + running + scheduled;
-    return [...(await deps.counts.current())].sort(
+    return [...(await deps.counts.current(undefined, scrapeWaitMilliseconds))].sort(
       ([a, left], [b, right]) => unfinished(right) - unfinished(left) || (a < b ? -1 : 1),
     );
   });

@@ -11,6 +11,7 @@ export type RetrySettings = TaskSettings["retry"];
 export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network" | "multiRegion">) {
   const { tasks } = config;
   const { retry, retention } = tasks;
+  const requestTimeout = parseDuration(config.api.requestTimeout);
   return {
     ...tasks,
     heartbeatTimeout: parseDuration(tasks.heartbeatTimeout),
@@ -20,7 +21,8 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maxPayloadBytes: parseSize(tasks.maxPayloadSize),
     maxResultBytes: parseSize(tasks.maxResultSize),
     maintenanceRetryAfter: parseDuration(tasks.maintenanceRetryAfter),
-    maxWait: Math.min(maxWaitMilliseconds, parseDuration(config.api.requestTimeout) / 2),
+    requestTimeout,
+    maxWait: Math.min(maxWaitMilliseconds, requestTimeout / 2),
     /** Maximum concurrent waiting claims. Each holds a connection, and submitters need connections too. */
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
     hasStandbys: config.multiRegion?.mode === "standby",

@@ -127,6 +127,18 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
 });
 
 describe("the counts of a type", { timeout: 60_000 }, () => {
+  it("are awaited for as long as a request may take", async (test) => {
+    const { store } = await setUp(test, {}, 1);
+    const late = createNode(store, { nodeId: "node-3" }).tasks;
+    test.after(() => late.stop());
+    // The scan outlasts every shorter timeout.
+    const scanMilliseconds = 20_000;
+    test.mock.method(AbortSignal, "timeout", (milliseconds: number) =>
+      milliseconds < scanMilliseconds ? AbortSignal.abort() : new AbortController().signal,
+    );
+    assert.equal((await late.counts.current()).get("a")?.pending, 1);
+  });
+
   it("are exact on a node that starts while tasks change", async (test) => {
     const { store, one } = await setUp(test, {}, 2_100);
     const late = createNode(store, { nodeId: "node-3" }).tasks;

@@ -43,7 +43,7 @@ interface Events {
 }
 
 export class TypeCounts extends EventEmitter<Events> {
-  readonly #deps: Pick<TaskContext, "localStore" | "log">;
+  readonly #deps: Pick<TaskContext, "localStore" | "log" | "settings">;
   readonly #counts = new Map<string, Record<TaskStatus, number>>();
   /** The statuses whose index has been read to its end. */
   readonly #scanned = new Set<TaskStatus>();
@@ -52,7 +52,7 @@ export class TypeCounts extends EventEmitter<Events> {
   #revision = 0;
   #loop: Loop | undefined;
 
-  constructor(deps: Pick<TaskContext, "localStore" | "log">) {
+  constructor(deps: Pick<TaskContext, "localStore" | "log" | "settings">) {
     super();
     this.setMaxListeners(0);
     this.#deps = deps;
@@ -84,9 +84,13 @@ export class TypeCounts extends EventEmitter<Events> {
    * Returns the counts by type, once they include every change that was acknowledged before the call. The map is live, so
    * read it before the next `await`.
    * @param needed the last status in scan order that the caller reads; default: all
+   * @param timeout default: as long as a request may take, because the first scan grows with the number of tasks
    * @throws StoreUnavailableError
    */
-  async current(needed?: TaskStatus, timeout = 5_000): Promise<ReadonlyMap<string, StatusCounts>> {
+  async current(
+    needed?: TaskStatus,
+    timeout = this.#deps.settings().requestTimeout,
+  ): Promise<ReadonlyMap<string, StatusCounts>> {
     this.start();
     const isScanned = (): boolean => (needed === undefined ? this.isComplete : this.#scanned.has(needed));
     await this.#waitFor(isScanned, timeout);
