@@ -382,21 +382,20 @@ export class RunningCluster {
   async readiness(id: string, wanted: (readiness: Readiness) => boolean = () => true): Promise<Readiness> {
     const node = this.#node(id);
     let last: Readiness | undefined;
-    const reached = until(id, timeout, async () => {
-      const { status, body } = await this.request(id, "/api/v1/ready");
-      last = { ...(body as Omit<Readiness, "status">), status };
-      return wanted(last) ? last : undefined;
-    });
-    const early = node.ended.then((code) => {
-      throw new Error(`it ended with ${code}`);
-    });
+    let exit: Error | undefined;
+    void node.ended.then((code) => (exit = new Error(`it ended with ${code}`)));
     try {
-      return await Promise.race([reached, early]);
+      // The exit is a result, because `until` would continue to poll after an error.
+      const result = await until(id, timeout, async () => {
+        if (exit !== undefined) return exit;
+        const { status, body } = await this.request(id, "/api/v1/ready");
+        last = { ...(body as Omit<Readiness, "status">), status };
+        return wanted(last) ? last : undefined;
+      });
+      if (result instanceof Error) throw result;
+      return result;
     } catch (error) {
       throw new Error(`${id}: readiness is ${JSON.stringify(last)}; ${node.errors()}`, { cause: error });
-    } finally {
-      early.catch(() => undefined);
-      reached.catch(() => undefined);
     }
   }
 
