@@ -105,9 +105,7 @@ test("ollamamax: a standby serves inference", async (t) => {
     inference: { backends: [{ name: "mock", url: mock.url }] },
   });
   const generation = { model: "tiny", prompt: "Hello", stream: false };
-  const { json } = await until("the standby generates", 180_000, () =>
-    west.client.expect(200, "POST", "/api/generate", generation),
-  );
+  const { json } = await west.client.expect(200, "POST", "/api/generate", generation);
   assert.equal(json["done"], true);
   await west.client.expect(503, "GET", regionChecks.primary);
 });

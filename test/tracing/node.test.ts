@@ -190,10 +190,8 @@ test("with tracing off, the OpenTelemetry SDK is not loaded, and a valid tracepa
   const node = await start("off", {});
   const forward = async (headers: Record<string, string>) => {
     const body = { model: "tiny", prompt: "hello", stream: false };
-    await until("the model responds", 60_000, async () => {
-      const { status } = await requestJson(`${node.setup.url}/api/generate`, { method: "POST", headers, body });
-      return status === 200 || undefined;
-    });
+    const { status } = await requestJson(`${node.setup.url}/api/generate`, { method: "POST", headers, body });
+    assert.equal(status, 200);
     const received = mock.recorder.received.findLast(({ path }) => path === "/api/generate")?.headers;
     return [received?.["traceparent"], received?.["tracestate"]];
   };
