@@ -8,6 +8,9 @@ on:
       seed:
         description: The seed of an earlier run, to reproduce it. By default, the seed is random.
         type: string
+      full:
+        description: Run the whole test matrix, as a release requires. By default, the seed selects a sample.
+        type: boolean
 
 permissions:
   contents: read
@@ -74,3 +77,4 @@ jobs:
     with:
       part: ${{ matrix.part }}
       seed: ${{ needs.plan.outputs.seed }}
+      full: ${{ inputs.full == true }}

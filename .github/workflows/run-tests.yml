@@ -13,6 +13,10 @@ on:
         description: The TEST_SEED of the part.
         type: string
         default: ""
+      full:
+        description: Whether the part runs its whole matrix instead of a sample.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -21,7 +25,7 @@ jobs:
   debian:
     runs-on: ubuntu-24.04
     # With an empty cache, a part first builds its tools.
-    timeout-minutes: ${{ inputs.part && 150 || 45 }}
+    timeout-minutes: ${{ inputs.full && 360 || inputs.part && 150 || 45 }}
     container:
       image: debian:12
       # The tests create namespaces, mounts and cgroups, and leave orphaned processes for PID 1 to reap. Their Docker daemons
@@ -61,10 +65,11 @@ jobs:
           key: tools-${{ inputs.part || 'test' }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('toolchain/*/go/**', 'toolchain/*/tools.mjs', 'toolchain/installer/workloads/**') }}
       - run: npm test
         if: ${{ !inputs.part }}
-      - run: npm run test:system -- "$PART"
+      - run: npm run test:system -- "$PART" ${FULL:+--full}
         if: inputs.part
         env:
           PART: ${{ inputs.part }}
+          FULL: ${{ inputs.full && 'true' || '' }}
           TEST_SEED: ${{ inputs.seed }}
       # Users have no Go. A failed job saves no cache, so the next run tries the download again.
       - run: npm run check -- compiled

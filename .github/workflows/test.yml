@@ -17,3 +17,11 @@ concurrency:
 jobs:
   test:
     uses: ./.github/workflows/run-tests.yml
+
+  # Consecutive runs rotate the systems over the targets, and a re-run keeps its seed.
+  gate:
+    name: gate (seed ${{ github.run_number }})
+    uses: ./.github/workflows/run-tests.yml
+    with:
+      part: gate
+      seed: ${{ github.run_number }}
