@@ -7,7 +7,7 @@ import { Problem } from "../installer/problem.mjs";
 import { startProgress } from "../installer/terminal.mjs";
 import { printTotals, runPhase } from "../testing/run-phase.mjs";
 import { runWithRetry } from "../testing/run-phase.mjs";
-import { listSteps } from "../testing/parts.mjs";
+import { listSteps } from "../testing/steps.mjs";
 
 const help = `npm test [-- STEP…]: installs missing tools, checks types, formatting, lint and unused code (knip), runs the unit
 tests, and then the smoke tests: a real \`pulumi up\` bootstraps a cluster, and the built package deploys each of the four

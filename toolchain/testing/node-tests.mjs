@@ -18,6 +18,7 @@ const seed = new URL("seed.mjs", import.meta.url).href;
  * Outcome
  * `notes` are the tests' `t.diagnostic` messages
  * @typedef {{ title: string, milliseconds: number }} TestDuration
+ * @typedef {{ file: string, milliseconds: number, passed: boolean }} FileResult
  */
 
 /** Runs a command in a new network namespace with only a loopback interface. Empty unless the user is root. */
@@ -38,20 +39,23 @@ function parseLine(line) {
 }
 
 /**
- * Runs test files with node:test and counts the results. A run that aborts or runs no test adds one failure. With CI=true, a
- * skipped test counts as failed.
+ * Runs test files with node:test and counts the results. A run that aborts or runs no test adds one failure. With CI=true or
+ * `isStrict`, a skipped test counts as failed.
  *
  * @param {{ node: string, root: string, files: string[], concurrency: number, timeoutSeconds: number, env:
  * NodeJS.ProcessEnv,
- * ownNetwork?: boolean, wrapper?: string, sharesProcesses?: boolean, onProgress: (text: string) => void, onFailure?: (failure: Failure) => void }}
- * options
- * `onFailure` is called immediately; `ownNetwork` isolates the tests in a loopback-only network namespace (root only);
+ * ownNetwork?: boolean, wrapper?: string, sharesProcesses?: boolean, isStrict?: boolean, onProgress: (text: string) => void,
+ * onFailure?: (failure: Failure) => void, onFile?: (result: FileResult) => void }} options
+ * `onFailure` and `onFile` are called immediately; `ownNetwork` isolates the tests in a loopback-only network namespace (root only);
  * `wrapper` is a program that sets up what the files share and then starts the runner; `sharesProcesses` runs the
  * files of a folder in one process
  * @returns {Promise<Outcome>}
  */
 export async function runNodeTests(options) {
   const { node, root, files, concurrency, timeoutSeconds, env, ownNetwork, wrapper, onProgress, onFailure } = options;
+  // Without files, node:test would run every test that it finds.
+  if (files.length === 0) throw new Error("there are no test files to run");
+  const forbidsSkips = options.isStrict || env.CI === "true";
   /** @type {string[]} */
   const notes = [];
   /** @type {TestDuration[]} */
@@ -69,6 +73,9 @@ export async function runNodeTests(options) {
     const result = parseLine(line);
     if (!result) return;
     const title = `${result.file ? `${relative(root, result.file)}: ` : ""}${result.name}`;
+    if (result.kind === "file") {
+      options.onFile?.({ file: relative(root, result.file), milliseconds: result.duration, passed: result.passed });
+    }
     if (result.kind === "note") notes.push(result.text);
     if (typeof result.milliseconds === "number") {
       slowest.push({ title, milliseconds: result.milliseconds });
@@ -77,7 +84,7 @@ export async function runNodeTests(options) {
     if (result.kind === "passed") outcome.passed++;
     const file = resolve(root, result.file ?? "");
     if (result.kind === "stderr") stderrOfFile.set(file, (stderrOfFile.get(file) ?? "") + result.text);
-    if (result.kind === "skipped" && env.CI === "true") fail(title, `skipped, which CI=true forbids: ${result.reason}`);
+    if (result.kind === "skipped" && forbidsSkips) fail(title, `skipped, which this run forbids: ${result.reason}`);
     else if (result.kind === "skipped") outcome.skipped++;
     if (result.kind === "failed") {
       // If a file crashes before its first test, the reason is only on stderr.

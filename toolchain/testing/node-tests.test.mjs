@@ -166,12 +166,30 @@ test("fails if no test runs or the runner cannot start", async (context) => {
   assert.deepEqual([broken.passed, broken.failed], [0, 1]);
 });
 
-test("a skipped test fails with CI=true, and is only counted otherwise", async (context) => {
+test("a skipped test fails with CI=true or in a strict phase, and is only counted otherwise", async (context) => {
   const files = { "a.test.mjs": 'test("one", () => {}); test.skip("two", () => {});' };
   const skipped = await runFiles(context, files, { ...process.env, CI: "" });
   assert.deepEqual([skipped.passed, skipped.failed, skipped.skipped], [1, 0, 1]);
-  const strict = await runFiles(context, files, { ...process.env, CI: "true" });
+  const inCi = await runFiles(context, files, { ...process.env, CI: "true" });
+  assert.deepEqual([inCi.passed, inCi.failed, inCi.skipped], [1, 1, 0]);
+  const strict = await runFiles(context, files, { ...process.env, CI: "" }, { isStrict: true });
   assert.deepEqual([strict.passed, strict.failed, strict.skipped], [1, 1, 0]);
+});
+
+test("reports each file once, also if it fails or cannot be loaded", async (context) => {
+  const files = {
+    "a.test.mjs": 'test("one", () => {}); test("two", () => {});',
+    "b.test.mjs": 'test("bad", () => { throw new Error("boom"); });',
+    "c.test.mjs": 'throw new Error("broken at import");',
+  };
+  /** @type {import("./node-tests.mjs").FileResult[]} */
+  const results = [];
+  await runFiles(context, files, process.env, { onFile: results.push.bind(results) });
+  assert.deepEqual(results.map(({ file, passed, milliseconds }) => `${file} ${passed} ${typeof milliseconds}`).sort(), [
+    "a.test.mjs true number",
+    "b.test.mjs false number",
+    "c.test.mjs false number",
+  ]);
 });
 
 test("keeps the diagnostics of tests, but not those of the runner", async (context) => {

@@ -3,8 +3,10 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../installer/environment.mjs";
-import { listParts, listSteps, listTestFiles, findPart, parts, findAffectedParts } from "./parts.mjs";
+import { findPart, listParts, parts } from "./parts.mjs";
+import { listSteps } from "./steps.mjs";
 import { temporaryFolder } from "./temporary.mjs";
+import { listTestFiles } from "./test-files.mjs";
 
 test("tests under test/ and *.system.test files are system tests", (context) => {
   const root = temporaryFolder(context, {
@@ -30,14 +32,14 @@ test("every test file is run, either by `npm test` or by one part", () => {
     [],
   );
   const engines = listParts(root).filter(({ name }) => name !== "properties");
-  assert.deepEqual(engines.flatMap(({ files = [] }) => files).sort(), system.toSorted());
+  assert.deepEqual(engines.flatMap(({ files }) => files).sort(), system.toSorted());
   const [, [units] = []] = listSteps(root).parallel;
   assert.deepEqual(units?.files, unit);
   assert.ok(system.includes(listSteps(root).smoke.files?.[0] ?? ""));
 });
 
 test("every folder that a part lists exists", () => {
-  const named = Object.values(parts).flatMap(({ folders }) => folders);
+  const named = Object.values(parts).flatMap(({ folders = [] }) => folders);
   assert.deepEqual(
     named.filter((folder) => !existsSync(join(root, folder))),
     [],
@@ -48,14 +50,4 @@ test("a test next to the code belongs to the part with the longest matching fold
   assert.equal(findPart("node-runtime/cluster/events/events.system.test.ts"), "cluster");
   assert.equal(findPart("node-runtime/store/etcd/resync.system.test.ts"), "store");
   assert.equal(findPart("test/nowhere/a.test.ts"), undefined);
-});
-
-test("a change selects all parts that list its folder", () => {
-  assert.deepEqual(findAffectedParts(["docs/backups.md", "README.md"]), []);
-  assert.deepEqual(findAffectedParts(["node-runtime/status-page/main.js"]), ["cluster", "browser"]);
-  assert.deepEqual(findAffectedParts(["components/targets/kubernetes/placement.ts", "alerts/index.ts"]), [
-    "engine",
-    "watching",
-    "kubernetes",
-  ]);
 });

@@ -1,4 +1,5 @@
 // A reporter for `node --test` that writes one JSON line per result, for toolchain/testing/node-tests.mjs.
+import { resolve } from "node:path";
 import { inspect } from "node:util";
 import { wrapperPrefix } from "./shared-process.mjs";
 
@@ -21,6 +22,11 @@ export default async function* report(source) {
     if (type === "test:stderr") yield `${JSON.stringify({ kind: "stderr", file: data.file, text: data.message })}\n`;
     // Diagnostics without a file come from the runner.
     if (type === "test:diagnostic" && data.file) yield `${JSON.stringify({ kind: "note", text: data.message })}\n`;
+    // The runner reports the process of a file as a test that has the file's name.
+    if (type === "test:complete" && resolve(data.name) === data.file) {
+      const { duration_ms: duration, passed } = data.details;
+      yield `${JSON.stringify({ kind: "file", file: data.file, duration, passed })}\n`;
+    }
     if (type !== "test:pass" && type !== "test:fail") continue;
     const names = [...path.slice(0, data.nesting), data.name];
     const wrapped = names[0].startsWith(wrapperPrefix) ? names.shift().slice(wrapperPrefix.length) : undefined;

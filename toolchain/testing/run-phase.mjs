@@ -11,13 +11,14 @@ import { runNodeTests } from "./node-tests.mjs";
 
 /**
  * A phase with a `command` counts as one test. The others count the tests that node:test ran. `prepare` is a program that runs
- * first, in the host's network.
+ * first, in the host's network. A phase with `isStrict` must run completely: it requires root, and a skipped test fails it.
  *
  * @typedef {{ name: string, command?: string[], files?: string[], concurrency?: number, timeoutSeconds?: number,
  * debian?: string[], needs?: import("./needs.mjs").Need[], ownNetwork?: boolean,
- * prepare?: string, wrapper?: string, sharesProcesses?: boolean }} Phase
+ * prepare?: string, wrapper?: string, sharesProcesses?: boolean, isStrict?: boolean }} Phase
  * @typedef {import("./node-tests.mjs").Outcome} Outcome
  * @typedef {import("./node-tests.mjs").Failure} Failure
+ * @typedef {import("./node-tests.mjs").FileResult} FileResult
  * @typedef {ReturnType<typeof import("../installer/terminal.mjs").startProgress>} Progress
  */
 
@@ -27,20 +28,19 @@ const slowMilliseconds = 10_000;
 /**
  * @param {Phase} phase
  * @param {NodeJS.ProcessEnv} env
- * @param {(text: string) => void} onProgress
- * @param {(failure: Failure) => void} onFailure
+ * @param {Pick<Parameters<typeof runNodeTests>[0], "onProgress" | "onFile"> & { onFailure: (failure: Failure) => void }}
+ *   listeners
  * @returns {Promise<Outcome>}
  */
-async function run(phase, env, onProgress, onFailure) {
+async function run(phase, env, listeners) {
   if (!phase.command) {
-    const { files = [], concurrency = 1, timeoutSeconds = 300, ownNetwork, wrapper, sharesProcesses } = phase;
-    const options = { files, concurrency, timeoutSeconds, ownNetwork, wrapper, sharesProcesses };
-    return runNodeTests({ ...options, node: pinnedNode(), root, env, onProgress, onFailure });
+    const { files = [], concurrency = 1, timeoutSeconds = 300 } = phase;
+    return runNodeTests({ ...phase, ...listeners, files, concurrency, timeoutSeconds, node: pinnedNode(), root, env });
   }
   const [script = "", ...args] = phase.command;
   const result = await capture(pinnedNode(), [join(root, "node_modules", script), ...args], { cwd: root, env });
   if (result.code === 0) return { passed: 1, failed: 0, skipped: 0, failures: [] };
-  return failPhase(phase, `${result.stdout}${result.stderr}`.trim(), onFailure);
+  return failPhase(phase, `${result.stdout}${result.stderr}`.trim(), listeners.onFailure);
 }
 
 /**
@@ -59,24 +59,30 @@ function failPhase({ name }, text, onFailure) {
  * Installs the phase's tools, runs it and prints its outcome. Failures are printed as they occur. A phase that cannot start
  * counts as one failure.
  * @param {Phase} phase
- * @param {{ progress: Progress, env: NodeJS.ProcessEnv, withNotes?: boolean }} options `env` is added to the tests'
- *   environment
+ * @param {{ progress: Progress, env: NodeJS.ProcessEnv, withNotes?: boolean, onFile?: (result: FileResult) => void }} options
+ *   `env` is added to the tests' environment
  * @returns {Promise<Outcome>}
  */
-export async function runPhase(phase, { progress, env, withNotes = false }) {
+export async function runPhase(phase, { progress, env, withNotes = false, onFile }) {
   const started = Date.now();
   const onFailure = (/** @type {Failure} */ failure) => progress.printAbove(() => printFailure(phase.name, failure));
   /** @type {Outcome} */
   let outcome;
   progress.update(phase.name);
   try {
+    if (phase.isStrict && process.getuid?.() !== 0) {
+      throw new Problem(`Starting ${phase.name}`, "its tests create namespaces and containers, which requires root", [
+        `on Linux, run: sudo --preserve-env env PATH="$PATH" npm run test:system -- ${phase.name}`,
+      ]);
+    }
     await ensureDebianPackages(phase.debian ?? []);
     const testEnv = { ...(await ensureNeeds(phase.needs ?? [])), ...env };
     if (phase.prepare) {
       const { code, stderr } = await capture(pinnedNode(), [phase.prepare], { cwd: root, env: testEnv });
       if (code !== 0) throw new Error(`${phase.prepare} failed: ${stderr}`);
     }
-    outcome = await run(phase, testEnv, (text) => progress.update(`${phase.name} ${text}`), onFailure);
+    const onProgress = (/** @type {string} */ text) => progress.update(`${phase.name} ${text}`);
+    outcome = await run(phase, testEnv, { onProgress, onFailure, onFile });
   } catch (error) {
     const text = error instanceof Problem ? error.describe() : String(error instanceof Error ? error.stack : error);
     outcome = failPhase(phase, text, onFailure);

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import process from "node:process";
 import { test } from "node:test";
-import { formatTable, printTotals, runWithRetry } from "./run-phase.mjs";
+import { startProgress } from "../installer/terminal.mjs";
+import { formatTable, printTotals, runPhase, runWithRetry } from "./run-phase.mjs";
 
 /** @typedef {import("./node-tests.mjs").Failure} Failure */
 
@@ -34,6 +36,18 @@ test("does not retry an invariant violation", async () => {
     await runAttempts(failing({ title: "up", text: "a write is lost", isFinal: true }), passing),
     [1, 1],
   );
+});
+
+test("a strict phase fails without root before it installs anything, and names the fix", async (t) => {
+  t.mock.method(console, "log", () => undefined);
+  t.mock.method(/** @type {{ getuid: () => number }} */ (process), "getuid", () => 1000);
+  const progress = startProgress("running");
+  t.after(() => progress.clear());
+  const { failures } = await runPhase(
+    { name: "gate", isStrict: true, debian: ["no-such-package"] },
+    { progress, env: {} },
+  );
+  assert.match(failures[0]?.text ?? "", /requires root\n.*\n.*sudo .* npm run test:system -- gate$/);
 });
 
 test("the summary has the failures, then a row per part, and the totals last", (t) => {
