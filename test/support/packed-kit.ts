@@ -1,16 +1,39 @@
 /** The `quorumkit` package as users get it, and user projects outside this repository. */
+import { existsSync } from "node:fs";
 import { cp, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import manifest from "../../package.json" with { type: "json" };
+import { sourceDate } from "../../toolchain/image/source-date.ts";
+import { kit } from "../../toolchain/release/kit/paths.ts";
 import { tryRun, run, type CommandResult } from "./command.ts";
-import { ensureTools, root } from "./toolchain.ts";
+import { hashFiles, listSources } from "./source-files.ts";
+import { ensureTools, root, withLock } from "./toolchain.ts";
 
-/** Builds the package and returns its tarball. */
-export async function packKit(): Promise<string> {
-  const printed = await run(process.execPath, [join(root, "toolchain", "release", "kit", "build.ts")], { cwd: root });
-  const file = /^packed (\S+)/m.exec(printed)?.[1];
-  if (file === undefined) throw new Error(printed);
-  return join(root, file);
+/** Everything that the package may be built from. The lock file represents node_modules. */
+const sourcePatterns = [`{${[...manifest.workspaces, "docs", "examples"].join()}}/**/{*,.*}`, "{*.json,*.md,LICENSE}"];
+
+const builtTarball = join(root, "dist", `${manifest.name}-${manifest.version}.tgz`);
+
+/** Identifies the sources of the last build. Every build first removes this folder, so the file cannot outlive its build. */
+const keyFile = join(kit, ".sources");
+
+/** Builds the package, unless dist/ is up to date. Returns its tarball; dist/kit has its content. Do not modify either. */
+export function packKit(): Promise<string> {
+  const readKey = () => `${hashFiles(listSources(sourcePatterns))} ${sourceDate()}`;
+  return withLock(
+    join(root, "dist", "build.lock"),
+    () => undefined,
+    async () => {
+      const key = readKey();
+      if (existsSync(builtTarball) && existsSync(keyFile) && (await readFile(keyFile, "utf8")) === key)
+        return builtTarball;
+      await run(process.execPath, [join(root, "toolchain", "release", "kit", "build.ts")], { cwd: root });
+      // If a source changed meanwhile, the build may have either version of it.
+      if (readKey() === key) await writeFile(keyFile, key);
+      return builtTarball;
+    },
+  );
 }
 
 /** Copies this checkout, including uncommitted changes. */
@@ -86,8 +109,8 @@ export async function installOffline(tarball: string, project: ConsumerProject):
   const folder = join(modules, "quorumkit");
   await mkdir(folder, { recursive: true });
   await run("tar", ["--extract", "--file", tarball, "--directory", folder, "--strip-components", "1"]);
-  const manifest = await readFile(join(folder, "package.json"), "utf8");
-  const { dependencies, bin } = JSON.parse(manifest) as { dependencies: object; bin: Record<string, string> };
+  const packed = await readFile(join(folder, "package.json"), "utf8");
+  const { dependencies, bin } = JSON.parse(packed) as { dependencies: object; bin: Record<string, string> };
   await mkdir(join(modules, ".bin"), { recursive: true });
   for (const [name, file] of Object.entries(bin)) await symlink(join(folder, file), join(modules, ".bin", name));
   for (const name of [...Object.keys(dependencies), "@pulumi/pulumi"]) {

@@ -2,10 +2,10 @@
  * The node runtime under test. By default it is the bundle that the images and the npm package ship, because some faults
  * exist only there. TEST_RUNTIME=source selects the TypeScript sources instead.
  */
-import { createHash } from "node:crypto";
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readdir, rm, stat, symlink, utimes } from "node:fs/promises";
 import { delimiter, dirname, join, relative } from "node:path";
+import { hashFiles, listSources } from "./source-files.ts";
 import { cacheDirectory, publishDirectory, root, withLock } from "./toolchain.ts";
 
 /** Everything that the bundle is built from. The lock file represents node_modules. */
@@ -47,7 +47,7 @@ async function selectRuntime(kind: string): Promise<TestRuntime> {
 /** Returns the cache entry for the current sources. The cache is outside the checkout, so node_modules can't hide a missing file. */
 async function provideBundle(): Promise<string> {
   const cache = cacheDirectory("test-runtime");
-  const entry = join(cache, hashFiles(listSources()));
+  const entry = join(cache, hashFiles(listSources(sourcePatterns)));
   if (!existsSync(entry)) {
     await withLock(
       `${entry}.lock`,
@@ -66,7 +66,7 @@ async function provideBundle(): Promise<string> {
 async function buildBundle(directory: string, key: string): Promise<void> {
   const { bundleRuntime } = await import("../../toolchain/release/bundle.ts");
   const { entry, inputs } = await bundleRuntime(join(directory, "runtime"));
-  const sources = listSources();
+  const sources = listSources(sourcePatterns);
   // Either mistake would store a bundle under a key that does not describe it.
   if (hashFiles(sources) !== key) throw new Error("the sources changed while the bundle was built; run the test again");
   const unhashed = inputs.filter((input) => !input.includes("node_modules/") && !sources.includes(input));
@@ -74,20 +74,6 @@ async function buildBundle(directory: string, key: string): Promise<void> {
   const bin = join(directory, "bin");
   await mkdir(bin);
   await symlink(relative(bin, entry), join(bin, "quorumkit-node"));
-}
-
-function listSources(): string[] {
-  const exclude = ["**/node_modules/**", "**/*.test.*"];
-  return globSync(sourcePatterns, { cwd: root, exclude, withFileTypes: true })
-    .filter((file) => file.isFile())
-    .map((file) => relative(root, join(file.parentPath, file.name)))
-    .sort();
-}
-
-function hashFiles(files: readonly string[]): string {
-  const hash = createHash("sha256").update(process.version);
-  for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
-  return hash.digest("hex").slice(0, 16);
 }
 
 async function removeUnused(cache: string): Promise<void> {
