@@ -8,16 +8,19 @@ import { ensurePackages } from "./packages.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { startProgress } from "../installer/terminal.mjs";
 import { findAffectedParts, listChangedFiles } from "../testing/changes.mjs";
-import { formatSlowest, recordDuration } from "../testing/durations.mjs";
+import { formatSlowest, readDurations, recordDuration } from "../testing/durations.mjs";
+import { runInLanes } from "../testing/lanes.mjs";
+import { ownNetworkPrefix } from "../testing/node-tests.mjs";
 import { listParts } from "../testing/parts.mjs";
 import { formatTable, printTotals, runPhase } from "../testing/run-phase.mjs";
 
-const help = `npm run test:system [-- PART…|FILE…]: runs the system tests against real engines: all parts in sequence, the
-named parts, or single files. Each part installs or builds only the tools that it needs, and prints its duration and notes.
+const help = `npm run test:system [-- PART…|FILE…]: runs the system tests against real engines: all parts, the named parts, or
+single files. Each part installs or builds only the tools that it needs, and prints its duration and notes.
 
   --changed   run the parts affected by changes since the main branch, committed or not
   --full      run every case of the test matrices; by default, the seed selects a sample
   --list      list the parts that would run
+  --serial    run one part at a time; by default, root runs two where they cannot collide
   --help      print this help
 
 Each run prints its random seed; set TEST_SEED to reproduce it. With CI=true, a skipped test counts as a failure.`;
@@ -58,6 +61,7 @@ const options = /** @type {const} */ ({
   changed: { type: "boolean" },
   full: { type: "boolean" },
   list: { type: "boolean" },
+  serial: { type: "boolean" },
 });
 
 await runCommand({ name: "npm run test:system", help, options, positionals: true }, async (values, requested) => {
@@ -79,12 +83,16 @@ await runCommand({ name: "npm run test:system", help, options, positionals: true
     files.push(result);
     recordDuration(result);
   };
+  /** @type {Parameters<typeof formatTable>[0][number][]} */
   const results = [];
-  for (const phase of parts) {
+  const run = async (/** @type {Part} */ phase) => {
     const started = Date.now();
     const outcome = await runPhase(phase, { progress, env, withNotes: true, onFile });
     results.push({ phase, outcome, milliseconds: Date.now() - started });
-  }
+  };
+  const canIsolate = ownNetworkPrefix.length > 0;
+  if (canIsolate && !values.serial) await runInLanes(parts, readDurations(), run);
+  else for (const part of parts) await run(part);
   progress.clear();
   if (files.length > 0) console.log(`\n${formatSlowest(files)}`);
   return printTotals(results, formatTable(results));

@@ -1,5 +1,7 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import process from "node:process";
+import { toolsDirectory, withLock } from "../installer/cache.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";
 import { startProgress } from "../installer/terminal.mjs";
@@ -60,7 +62,12 @@ export async function ensureDebianPackages(packages) {
     throw new Problem(step, "installing packages requires root", [`run: sudo sh -c '${command}'`]);
   const progress = startProgress(`installing ${missing.join(", ")} (apt-get)`);
   try {
-    await install(missing);
+    // Otherwise, one installation could remove the policy file while another still needs it.
+    await withLock(
+      join(toolsDirectory(), "apt.lock"),
+      () => undefined,
+      () => install(missing),
+    );
     progress.succeed(`installed ${missing.join(", ")}`);
   } catch (error) {
     progress.clear();

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { listTestFiles } from "./test-files.mjs";
 
-/** @typedef {import("./run-phase.mjs").Phase & { files: string[] }} Part */
+/** @typedef {import("./run-phase.mjs").Phase & { files: string[], runsAlone?: boolean }} Part */
 
 const dockerPackages = ["docker.io", "debootstrap", "docker-registry", "apache2-utils"];
 const kubernetesPackages = [
@@ -14,7 +14,8 @@ const hostsPackages = ["curl", "debootstrap", "iproute2", "jq", "openssh-client"
 
 /**
  * A part runs the tests in `test/NAME` and in its `folders`. A test belongs to the part with the longest matching folder.
- * coverage.mjs declares which changes a part checks.
+ * coverage.mjs declares which changes a part checks. A part `runsAlone` if it keeps the host busy, or if other load would
+ * disturb its health checks or the latencies that it reacts to.
  * @type {Record<string, { folders?: string[] } & Partial<Part>>}
  */
 export const parts = {
@@ -32,10 +33,7 @@ export const parts = {
     needs: ["etcd"],
     debian: ["gcc", "libc6-dev"],
   },
-  "load-balancer": {
-    needs: ["etcd"],
-    debian: ["nginx", "apache2-utils"],
-  },
+  "load-balancer": { runsAlone: true, needs: ["etcd"], debian: ["nginx", "apache2-utils"] },
   access: {
     needs: ["pulumi", "etcd"],
     debian: ["nginx"],
@@ -46,22 +44,20 @@ export const parts = {
     debian: ["iproute2"],
     ownNetwork: true,
   },
-  overload: {
-    needs: ["etcd", "weaviate"],
-    debian: ["iproute2"],
-    ownNetwork: true,
-  },
-  faults: {
-    needs: ["etcd", "checker"],
-    debian: ["iproute2", "iptables", "strace"],
-  },
-  "fault-tolerance": { folders: ["test/prediction", "node-runtime/fault-tolerance"], needs: ["etcd"] },
+  overload: { runsAlone: true, needs: ["etcd", "weaviate"], debian: ["iproute2"], ownNetwork: true },
+  faults: { runsAlone: true, needs: ["etcd", "checker"], debian: ["iproute2", "iptables", "strace"] },
+  "fault-tolerance": { runsAlone: true, folders: ["test/prediction", "node-runtime/fault-tolerance"], needs: ["etcd"] },
   backups: { folders: ["node-runtime/backup"], needs: ["etcd", "versitygw"] },
   recovery: {
     needs: ["etcd"],
     debian: ["iproute2", "iptables", "strace"],
   },
-  regions: { folders: ["node-runtime/regions"], needs: ["etcd", "versitygw"], debian: ["iproute2", "iptables"] },
+  regions: {
+    runsAlone: true,
+    folders: ["node-runtime/regions"],
+    needs: ["etcd", "versitygw"],
+    debian: ["iproute2", "iptables"],
+  },
   tracing: {
     needs: ["etcd", "jaeger", "versitygw"],
     debian: ["nginx"],
@@ -163,11 +159,13 @@ export const parts = {
     ownNetwork: true,
   },
   docker: {
+    runsAlone: true,
     needs: ["pulumi", "docker", "etcd", "weaviate", "compose", "ollama", "versitygw", "jaeger"],
     debian: dockerPackages,
     wrapper: "test/support/docker.ts",
   },
   kubernetes: {
+    runsAlone: true,
     needs: ["pulumi", "etcd", "weaviate", "kubernetes", "ollama", "versitygw"],
     debian: kubernetesPackages,
   },
@@ -181,6 +179,7 @@ export const parts = {
   },
   // Each file sets up its own target.
   gate: {
+    runsAlone: true,
     needs: ["pulumi", "etcd", "weaviate", "docker", "kubernetes", "versitygw"],
     debian: [...new Set([...hostsPackages, ...kubernetesPackages, ...dockerPackages])],
     isStrict: true,
@@ -211,5 +210,8 @@ export function listParts(root) {
     // One file at a time, because these tests start nodes, browsers and daemons, and wait for them.
     return { ...settings, name, files, concurrency: 1, timeoutSeconds: 3600 };
   });
-  return [{ name: "properties", files: propertyTests, concurrency: 2, timeoutSeconds: 300 }, ...engines];
+  return [
+    { name: "properties", files: propertyTests, concurrency: 2, timeoutSeconds: 300, runsAlone: true },
+    ...engines,
+  ];
 }
