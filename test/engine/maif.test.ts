@@ -24,7 +24,7 @@ test("a file survives the loss of the member that received it, and an update res
       api: { port: base },
       monitoring: { metrics_port: base + 1 },
       p2p: { listen_addr: `/ip4/127.0.0.1/tcp/${base + 2}` },
-      consensus: { client_port: base + 3, peer_port: base + 4 },
+      consensus: { client_port: base + 3, peer_port: base + 4, heartbeat_interval: "100ms", election_timeout: "1s" },
     },
   });
   const stack = await project.stack(name);

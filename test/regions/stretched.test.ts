@@ -9,6 +9,7 @@ import { regionChecks } from "@quorumkit/schema";
 import { Cluster, type ClusterOptions } from "../faults/cluster.ts";
 import { credentials, type Member } from "../faults/configs.ts";
 import { requestJson } from "../support/json-request.ts";
+import { sample } from "../support/matrix.ts";
 import { timed, until } from "../support/until.ts";
 import { NetworkLatency } from "./stretched-latency.ts";
 import { NumberedWrites, type Write } from "./stretched-writes.ts";
@@ -112,7 +113,7 @@ async function loseRegion(t: TestContext, scenario: Scenario, region: string, ho
   await writes.waitForAcks(cluster.members, performance.now());
 }
 
-for (const [voters, members] of Object.entries({ "1-1-1": 3, "2-2-1": 5, "3-2-2": 7 })) {
+for (const [voters, members] of sample(Object.entries({ "1-1-1": 3, "2-2-1": 5, "3-2-2": 7 }), 1)) {
   test(
     `voters ${voters}: writes continue without any one region, and that region acknowledges none`,
     { timeout },

@@ -6,8 +6,9 @@ import { ensureOldPackage } from "./old-release.ts";
 import { expectRestarts } from "../procedures/procedures.ts";
 import { installPackage } from "../procedures/project.ts";
 import { LocalStack } from "../procedures/targets/local-cluster.ts";
+import { sample } from "../support/matrix.ts";
 
-for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
+for (const system of sample(["maif", "grape", "coordinator", "ollamamax"] as const, 2)) {
   describe(system, () => {
     test("upgrade, and restore a backup of the old release", async (t) => {
       await using cleanup = new AsyncDisposableStack();

@@ -218,7 +218,6 @@ export const otherFiles = {
   "test/bench": [],
   "test/support/README.md": [],
   "test/support/kubernetes/run.ts": [],
-  "test/support/matrix.ts": [],
   "test/support/mutations.ts": [],
   "test/support/stand-ins/aws": ["engine", ...containers],
 
