@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runRegionDoctor } from "../support/doctor.ts";
-import { startKubernetes } from "../support/kubernetes/cluster.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { until } from "../support/until.ts";
 import { startS3Server } from "../support/versitygw.ts";
 import { startDnsServer } from "./dns.ts";
@@ -20,7 +20,7 @@ const token = "the-admin-token-that-the-clients-already-have";
 
 test("a running cluster becomes the primary of three regions, and no write fails", async (t) => {
   await using resources = new AsyncDisposableStack();
-  const kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
+  const kubernetes = await provideKubernetes();
   resources.defer(() => kubernetes.stop());
   const buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());

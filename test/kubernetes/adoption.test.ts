@@ -5,13 +5,14 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { parse, stringify } from "yaml";
-import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { timed } from "../support/until.ts";
 import { createConsumerStack } from "../support/pulumi-project.ts";
 
 const resources = new AsyncDisposableStack();
-let kubernetes: Kubernetes;
+let kubernetes: KubernetesClient;
 
 /** A kubeconfig with a second context for the same cluster. */
 let kubeconfig: string;
@@ -34,7 +35,7 @@ const existing = [
 ];
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1, images: ["node"] });
+  kubernetes = await provideKubernetes();
   resources.defer(() => kubernetes.stop());
   await kubernetes.apply(existing);
   const folder = temporaryFolder();

@@ -1,7 +1,7 @@
 /** Emulates external-dns and a DNS zone for a test cluster: resolves the hostnames of Services to their addresses. */
 import { hostnameAnnotation } from "../../components/targets/kubernetes/nodes/index.ts";
 import { serveDns } from "../support/dns.ts";
-import type { Kubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
 
 interface Service {
   metadata: { annotations?: Record<string, string> };
@@ -15,7 +15,7 @@ export interface DnsServer {
 }
 
 /** Starts the upstream DNS server that the cluster's nodes use for non-Kubernetes names. It starts empty. */
-export async function startDnsServer(kubernetes: Kubernetes): Promise<DnsServer> {
+export async function startDnsServer(kubernetes: KubernetesClient): Promise<DnsServer> {
   const addresses = new Map<string, string>();
   const { stop } = await serveDns(addresses, kubernetes.hostAddress, 53);
   return {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { type DoctorReport, runDoctor, runRegionDoctor } from "../support/doctor.ts";
-import { startKubernetes } from "../support/kubernetes/cluster.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { timed } from "../support/until.ts";
 import { startS3Server } from "../support/versitygw.ts";
 import { startDnsServer } from "./dns.ts";
@@ -14,7 +14,7 @@ let west: KubernetesStack;
 let witness: KubernetesStack;
 
 before(async () => {
-  const kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
+  const kubernetes = await provideKubernetes();
   resources.defer(() => kubernetes.stop());
   const buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());

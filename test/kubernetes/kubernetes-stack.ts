@@ -3,7 +3,7 @@ import { layer } from "@quorumkit/schema";
 import { CoreV1Api, KubeConfig } from "@kubernetes/client-node";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { type Changes, createProject, type Project, StackUnderTest } from "../support/pulumi-project.ts";
-import type { Kubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
 import { readStackCluster } from "../support/stack-files.ts";
 import { until } from "../support/until.ts";
 
@@ -42,14 +42,14 @@ const openAccess = { security: { auth: { enabled: false } }, load_balancer: { tl
 
 /** The stack, with helpers that inspect its resources. */
 export class KubernetesStack extends StackUnderTest {
-  readonly kubernetes: Kubernetes;
+  readonly kubernetes: KubernetesClient;
   readonly place: StackTarget;
   readonly #api: CoreV1Api;
   readonly #changes: Changes;
   readonly #file: Changes;
 
   private constructor(
-    kubernetes: Kubernetes,
+    kubernetes: KubernetesClient,
     project: Project,
     stack: Stack,
     { place: location, file, changes }: { place: StackTarget; file: Changes; changes: Changes },
@@ -66,7 +66,7 @@ export class KubernetesStack extends StackUnderTest {
 
   /** @param changes to the stack file's spec, applied before the changes of each update */
   static async open(
-    kubernetes: Kubernetes,
+    kubernetes: KubernetesClient,
     changes: Changes = {},
     location: StackTarget = coordinators,
     access: Changes = openAccess,

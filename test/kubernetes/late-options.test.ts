@@ -4,12 +4,12 @@ import { readFile } from "node:fs/promises";
 import { after, test } from "node:test";
 import { defaultImages } from "@quorumkit/schema/internal/concerns/default-images.ts";
 import { findClusters } from "../../cli/recover/stack-state.ts";
-import { startKubernetes } from "../support/kubernetes/cluster.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { createConsumerStack } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 
 const resources = new AsyncDisposableStack();
-const kubernetes = await startKubernetes({ nodes: 1, images: ["node"] });
+const kubernetes = await provideKubernetes();
 resources.defer(() => kubernetes.stop());
 after(() => resources.disposeAsync());
 

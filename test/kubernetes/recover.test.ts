@@ -1,19 +1,20 @@
 /** Runs the documented `quorumkit recover` commands on Kubernetes. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { RecoverScenario } from "../support/recover-scenario.ts";
 import { startS3Server } from "../support/versitygw.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 
 const resources = new AsyncDisposableStack();
-let kubernetes: Kubernetes;
+let kubernetes: KubernetesClient;
 let stack: KubernetesStack;
 let scenario: RecoverScenario;
 let address: string;
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1, images: ["node"] });
+  kubernetes = await provideKubernetes();
   resources.defer(() => kubernetes.stop());
   const buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());

@@ -4,7 +4,8 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { regionChecks } from "@quorumkit/schema";
 import { runRegionDoctor } from "../support/doctor.ts";
-import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { until } from "../support/until.ts";
 import { type S3Server, startS3Server } from "../support/versitygw.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
@@ -21,7 +22,7 @@ import {
 } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();
-let kubernetes: Kubernetes;
+let kubernetes: KubernetesClient;
 let buckets: S3Server;
 let names: DnsServer;
 let west: KubernetesStack;
@@ -45,7 +46,7 @@ async function open(name: RegionName): Promise<KubernetesStack> {
 }
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
+  kubernetes = await provideKubernetes();
   resources.defer(() => kubernetes.stop());
   buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());

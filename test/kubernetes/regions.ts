@@ -3,7 +3,7 @@ import { request } from "node:https";
 import { setTimeout as delay } from "node:timers/promises";
 import { layer, mapAt } from "@quorumkit/schema";
 import type { Overview } from "../../node-runtime/regions/schemas.ts";
-import type { Kubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
 import { getAddresses } from "../support/kubernetes/network.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import { readStackCluster } from "../support/stack-files.ts";
@@ -17,7 +17,7 @@ export const secret = "the-secret-that-the-regions-of-this-test-share";
 
 /** Opens a region's stack. `regions` changes the items of the region list, and `changes` everything else. */
 export function openRegion(
-  kubernetes: Kubernetes,
+  kubernetes: KubernetesClient,
   name: RegionName,
   regions: Partial<Record<RegionName, Changes>>,
   changes: Changes = {},

@@ -1,10 +1,10 @@
 /** Disaster recovery on Kubernetes, using the commands in docs/restore.md. */
 import { test } from "node:test";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
-import { startKubernetes } from "../support/kubernetes/cluster.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 
 test("after losing everything but the bucket, four steps restore every key", async (t) => {
-  const kubernetes = await startKubernetes({ nodes: 1, images: ["node"] });
+  const kubernetes = await provideKubernetes();
   t.after(() => kubernetes.stop());
   const scenario = await DisasterRecovery.open(t, kubernetes.hostAddress);
   const off = { enabled: false };

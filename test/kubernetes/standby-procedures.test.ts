@@ -8,8 +8,10 @@ import { after, before, test, type TestContext } from "node:test";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { Load } from "../procedures/load.ts";
 import { requestJson } from "../support/json-request.ts";
-import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { until } from "../support/until.ts";
+import { sample } from "../support/matrix.ts";
 import { startS3Server } from "../support/versitygw.ts";
 import { type Client, importFixture } from "../workloads/fixture.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
@@ -18,10 +20,10 @@ import { getOutput, openRegion } from "./regions.ts";
 /** The stack file names the cluster, whatever its system. */
 const pods = ["coordinator-3", "coordinator-2", "coordinator-1"];
 
-let kubernetes: Kubernetes;
+let kubernetes: KubernetesClient;
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
+  kubernetes = await provideKubernetes();
 });
 
 after(() => kubernetes.stop());
@@ -73,7 +75,7 @@ const migrations = {
   ollamamax: ["model_servers.placement", { model_servers: { placement: "beside", keep_models: false } }],
 } as const;
 
-for (const system of ["maif", "grape", "coordinator", "ollamamax"] as const) {
+for (const system of sample(["maif", "grape", "coordinator", "ollamamax"] as const, 2)) {
   test(system, async (t) => {
     const { name } = getWorkload(system);
     const fixture = await importFixture(name);

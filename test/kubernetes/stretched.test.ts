@@ -1,14 +1,15 @@
 /** Stretched mode on real Kubernetes: five voters (2-2-1) that reach each other only through their load balancers. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../support/kubernetes/client.ts";
+import { provideKubernetes } from "../support/kubernetes/shared.ts";
 import { until } from "../support/until.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
 import { type DnsServer, startDnsServer } from "./dns.ts";
 import { createRegionClient, openRegion, getOutput, type RegionName } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();
-let kubernetes: Kubernetes;
+let kubernetes: KubernetesClient;
 let names: DnsServer;
 let west: KubernetesStack;
 let east: KubernetesStack;
@@ -21,7 +22,7 @@ async function open(name: RegionName): Promise<KubernetesStack> {
 }
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
+  kubernetes = await provideKubernetes();
   resources.defer(() => kubernetes.stop());
   names = await startDnsServer(kubernetes);
   resources.defer(names.stop);

@@ -49,6 +49,17 @@ export async function run(command: string, args: readonly string[], options: Com
   return stdout;
 }
 
+/** Runs a command with this process's streams and additional variables, and returns its exit code. */
+export async function runAttached(
+  command: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+): Promise<number> {
+  const child = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...env } });
+  const [code] = (await once(child, "close")) as [number | null];
+  return code ?? 1;
+}
+
 function commandLine(command: string, args: readonly string[]): string {
   return [command, ...args].join(" ");
 }

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { buildImage, type BuiltImage, inspectImage } from "../../toolchain/image/build.ts";
 import { createBuildContext } from "../../toolchain/image/context.ts";
 import { imageNames, type ImageTarget, imageTargets } from "../../toolchain/image/names.ts";
-import { tryRun, run } from "./command.ts";
+import { tryRun, run, runAttached } from "./command.ts";
 import { provideBaseRoot } from "./debian-root.ts";
 import { temporaryFolder } from "./temporary.ts";
 import { cacheDirectory, contentKey, ensureDebianPackages, publishDirectory } from "./toolchain.ts";
@@ -293,9 +293,7 @@ if (import.meta.main) {
   const [command = "", ...args] = process.argv.slice(2);
   const { host, stop } = await provideDocker();
   try {
-    const options = { stdio: "inherit", env: { ...process.env, [sharedDaemonVariable]: host } } as const;
-    const [code] = (await once(spawn(command, args, options), "close")) as [number | null];
-    process.exitCode = code ?? 1;
+    process.exitCode = await runAttached(command, args, { [sharedDaemonVariable]: host });
   } finally {
     await stop();
   }

@@ -168,6 +168,7 @@ export const parts = {
     runsAlone: true,
     needs: ["pulumi", "etcd", "weaviate", "kubernetes", "ollama", "versitygw"],
     debian: kubernetesPackages,
+    wrapper: "test/support/kubernetes/shared.ts",
   },
   hosts: {
     needs: ["pulumi", "etcd", "weaviate", "ollama", "versitygw"],

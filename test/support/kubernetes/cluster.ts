@@ -7,12 +7,12 @@ import { mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
-import { tryRun, run, type CommandOptions, type CommandResult } from "../command.ts";
 import { ensureDebianPackages } from "../toolchain.ts";
 import { until } from "../until.ts";
 import { addOnObjects } from "./add-ons.ts";
 import { type Addresses, getAddresses, connectHub, connectWorker, disconnect, linkPrefix, reserve } from "./network.ts";
 import { createCertificates } from "./certificates.ts";
+import { KubernetesClient } from "./client.ts";
 import { importImages, startContainerd } from "./containerd.ts";
 import { removeCgroup, startFirewall, startKubelet, type WorkerSetup } from "./worker.ts";
 import { startControlPlane, type ClusterContext } from "./control-plane.ts";
@@ -50,16 +50,11 @@ interface Controller {
   stop: () => Promise<void>;
 }
 
-export class Kubernetes {
-  readonly index: number;
-  /** Path of the admin kubeconfig. */
-  readonly kubeconfig: string;
-  /** This host's address as seen from pods. */
-  readonly hostAddress: string;
+/** A cluster that this process runs, so a test can also reach and break its hosts. */
+export class Kubernetes extends KubernetesClient {
   readonly controlPlane: SimulatedHost;
   readonly workers: readonly WorkerSetup[];
   readonly #context: ClusterContext;
-  readonly #stop: () => Promise<void>;
 
   constructor(
     index: number,
@@ -67,34 +62,11 @@ export class Kubernetes {
     machines: { controlPlane: SimulatedHost; workers: readonly WorkerSetup[] },
     stop: () => Promise<void>,
   ) {
-    this.index = index;
-    this.kubeconfig = join(context.folder, "kubeconfig-admin");
-    this.hostAddress = context.addresses.host;
+    const kubeconfig = join(context.folder, "kubeconfig-admin");
+    super({ index, kubeconfig, hostAddress: context.addresses.host, kubectlPath: context.programs.kubectl }, stop);
     this.controlPlane = machines.controlPlane;
     this.workers = machines.workers;
     this.#context = context;
-    this.#stop = stop;
-  }
-
-  /**
-   * Runs kubectl as admin; it must succeed.
-   * @returns its stdout
-   */
-  kubectl(...args: readonly string[]): Promise<string> {
-    return run(this.#context.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args]);
-  }
-
-  /** Runs kubectl and returns the result for any exit code. */
-  tryKubectl(args: readonly string[], options?: CommandOptions): Promise<CommandResult> {
-    return tryRun(this.#context.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args], options);
-  }
-
-  /** Applies objects with server-side apply. */
-  async apply(objects: readonly object[]): Promise<void> {
-    const input = objects.map((object) => JSON.stringify(object)).join("\n---\n");
-    const args = ["apply", "--server-side", "--force-conflicts", "--filename", "-"];
-    const { code, stdout, stderr } = await this.tryKubectl(args, { input });
-    if (code !== 0) throw new Error(`kubectl apply ended with ${code}\n${stdout}${stderr}`);
   }
 
   /** Applies CRD files and waits until the CRDs are established. */
@@ -135,11 +107,6 @@ export class Kubernetes {
     const worker = this.workers.find(({ machine }) => machine.name === name);
     if (worker === undefined) throw new Error(`there is no worker ${name}`);
     return worker;
-  }
-
-  /** Tears down the cluster. */
-  stop(): Promise<void> {
-    return this.#stop();
   }
 }
 
