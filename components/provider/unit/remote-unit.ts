@@ -70,8 +70,9 @@ export function restartUnit(target: SshTarget, name: string, unitText: string): 
   const unit = shellQuote(unitName(name));
   return runScript(target, `starting ${unitName(name)}`, [
     formatWrite(getUnitFile(name), unitText, "0644", "root:root"),
+    `systemctl --quiet --no-reload enable ${unit}; systemctl daemon-reload`,
     // Reset the failed state so that earlier starts do not count.
-    `systemctl daemon-reload; systemctl --quiet enable ${unit}; systemctl reset-failed ${unit} 2>/dev/null || true`,
+    `systemctl reset-failed ${unit} 2>/dev/null || true`,
     `systemctl restart ${unit}`,
   ]);
 }
@@ -140,7 +141,7 @@ export async function removeUnit(
   const [unit, directory] = [shellQuote(unitName(name)), unitConfigDirectory(name)];
   const files = [getUnitFile(name), ...[ownerFile, ...fileNames].map((file) => join(directory, file))];
   const script = [
-    `systemctl disable --now ${unit} 2>/dev/null || systemctl stop ${unit} 2>/dev/null || true`,
+    `systemctl disable --no-reload --now ${unit} 2>/dev/null || systemctl stop ${unit} 2>/dev/null || true`,
     `if systemctl is-active --quiet ${unit}; then echo ${unit} is still running >&2; exit 1; fi`,
     `rm -f ${files.map(shellQuote).join(" ")}`,
     `find ${shellQuote(directory)} -type d -empty -delete 2>/dev/null || true`,
