@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createReadStream, createWriteStream } from "node:fs";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { shellQuote } from "@quorumkit/schema";
@@ -81,7 +82,7 @@ export async function prepareUploads(
       for (const { tool, usesGpus, directory } of programs.filter((_, index) => installed[index] !== "yes")) {
         if (architecture === undefined) throw new Error(`${target.host}: there is no ${tool.name} for ${machine}`);
         const folder = await toolchain.ensureHostTool(tool, architecture, usesGpus);
-        uploads.push(() => sendDirectory(target, folder, directory, tool.name));
+        uploads.push(prepareDirectory(target, folder, directory, tool.name));
       }
     } catch (error) {
       throw toolchain.withRemedies(error);
@@ -99,6 +100,11 @@ export async function install(
   context: Pick<Context, "log">,
 ): Promise<void> {
   const uploads = await prepareUploads(target, context);
+  if (bundle !== undefined) {
+    const runtime = getRuntimeDirectory(target.installDirectory, bundle.checksum);
+    if ((await runRemote(target, `[ -d ${shellQuote(runtime)} ]`)).code !== 0)
+      uploads.push(prepareDirectory(target, bundle.directory, runtime));
+  }
   const user = shellQuote(target.serviceUser);
   const directories = ["", "bin", "programs"].map((name) => shellQuote(join(target.installDirectory, name)));
   const script = [
@@ -108,10 +114,6 @@ export async function install(
   ];
   await runRemoteOrThrow(target, "preparing the host", script.join("\n"));
   for (const upload of uploads) await upload();
-  if (bundle === undefined) return;
-  const runtime = getRuntimeDirectory(target.installDirectory, bundle.checksum);
-  if ((await runRemote(target, `[ -d ${shellQuote(runtime)} ]`)).code !== 0)
-    await sendDirectory(target, bundle.directory, runtime);
 }
 
 /** Marks an uploaded directory, because the install directory may contain others. */
@@ -134,9 +136,13 @@ done
 [ -n "$used" ] || { rm -f ${root}/bin/node; rmdir ${root}/bin ${root}/programs ${root} 2>/dev/null || true; }`;
 }
 
+const nodeChecksums = new Map<string, Promise<string>>();
+
 async function sendNode(target: InstallTarget, local: string): Promise<void> {
   const remote = getNodeBinary(target);
-  const checksum = await checksumFile(local);
+  const pending = nodeChecksums.get(local) ?? checksumFile(local);
+  nodeChecksums.set(local, pending);
+  const checksum = await pending;
   const existing = await runRemote(target, `sha256sum 2>/dev/null < ${shellQuote(remote)} || true`);
   if (existing.stdout.startsWith(checksum)) return;
   const advice = `This Node.js does not run on the host. Fix: install Node.js 24 there, and set the target's node_binary to its path`;
@@ -146,12 +152,26 @@ async function sendNode(target: InstallTarget, local: string): Promise<void> {
     `"$new" --version >/dev/null || { echo ${shellQuote(advice)} >&2; exit 1; }`,
     `sync "$new"; mv -f "$new" ${shellQuote(remote)}`,
   ];
-  await runRemoteOrThrow(target, `uploading Node.js to ${remote}`, script.join("\n"), createReadStream(local));
+  await runRemoteOrThrow(target, `uploading Node.js to ${remote}`, script.join("\n"), readLargeFile(local));
 }
 
-const archives = new Map<string, Promise<{ file: string; checksum: string }>>();
+interface Archive {
+  file: string;
+  checksum: string;
+}
 
-async function createArchive(directory: string, file: string): Promise<{ file: string; checksum: string }> {
+const archives = new Map<string, Promise<Archive>>();
+
+/** Starts to compress a directory, so that this overlaps with earlier uploads. Returns the upload. */
+function prepareDirectory(target: SshTarget, local: string, remote: string, program?: string): () => Promise<void> {
+  const archive = archives.get(local) ?? createArchive(local, join(getScratchDirectory(), `${archives.size}.tgz`));
+  archives.set(local, archive);
+  // The upload reports the error.
+  archive.catch(() => undefined);
+  return async () => sendDirectory(target, await archive, remote, program);
+}
+
+async function createArchive(directory: string, file: string): Promise<Archive> {
   const tar = spawn("tar", ["-C", directory, "-cf", "-", "."], {
     stdio: ["ignore", "pipe", "inherit"],
     // Otherwise tar on macOS adds its own metadata files.
@@ -163,10 +183,8 @@ async function createArchive(directory: string, file: string): Promise<{ file: s
 }
 
 /** The directory appears only when it is complete and on disk. `program` is linked at its top if it is in `sbin` or `bin`. */
-async function sendDirectory(target: SshTarget, local: string, remote: string, program?: string): Promise<void> {
-  const archive = archives.get(local) ?? createArchive(local, join(getScratchDirectory(), `${archives.size}.tgz`));
-  archives.set(local, archive);
-  const { file, checksum } = await archive;
+async function sendDirectory(target: SshTarget, archive: Archive, remote: string, program?: string): Promise<void> {
+  const { file, checksum } = archive;
   const link = (name: string) =>
     `for dir in sbin bin; do [ -e ${name} ] || [ ! -e $dir/${name} ] || ln -s $dir/${name} .; done; [ -x ${name} ]`;
   const script = [
@@ -178,11 +196,16 @@ async function sendDirectory(target: SshTarget, local: string, remote: string, p
     `sync -f .; cd ..; mv -T files ${shellQuote(remote)} || [ -d ${shellQuote(remote)} ]`,
   ];
   const action = `uploading ${program ?? "the node runtime"} to ${remote}`;
-  await runRemoteOrThrow(target, action, script.join("\n"), createReadStream(file));
+  await runRemoteOrThrow(target, action, script.join("\n"), readLargeFile(file));
+}
+
+/** With the default of 64 KiB, handling the chunks costs as much CPU time as copying them. */
+function readLargeFile(path: string): Readable {
+  return createReadStream(path, { highWaterMark: 2 ** 20 });
 }
 
 async function checksumFile(path: string): Promise<string> {
   const hash = createHash("sha256");
-  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
+  for await (const chunk of readLargeFile(path)) hash.update(chunk as Buffer);
   return hash.digest("hex");
 }
