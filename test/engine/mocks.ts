@@ -38,8 +38,12 @@ type Monitor = NonNullable<ReturnType<typeof pulumi.runtime.getMonitor>>;
 export type Registration = Parameters<Monitor["registerResource"]>[0];
 
 /** Runs a program to completion under mocks. In a `firstPreview`, all provider outputs are unknown. */
-export async function captureRegistrations(program: () => unknown, firstPreview = false): Promise<Registration[]> {
-  await recordResources(firstPreview, firstPreview ? () => ({}) : mockOutputs);
+export async function captureRegistrations(
+  program: () => unknown,
+  firstPreview = false,
+  outputs = firstPreview ? () => ({}) : mockOutputs,
+): Promise<Registration[]> {
+  await recordResources(firstPreview, outputs);
   const monitor = pulumi.runtime.getMonitor();
   if (monitor === undefined) throw new Error("no mocks");
   const requests: Registration[] = [];

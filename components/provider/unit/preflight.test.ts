@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type HostFacts, parseHostFacts } from "./host-facts.ts";
+import { type HostFacts, parseHostFacts, type readHostFacts } from "./host-facts.ts";
 import { hostPreflight } from "./preflight.ts";
 
 const context = { urn: "urn:preflight", log: () => Promise.resolve(), signal: new AbortController().signal };
@@ -18,14 +18,11 @@ function toInputs(hosts: string, more: object = {}) {
 
 const running = { hasData: true, runsMember: true };
 
-/** @param states by address. A host that is not among them is empty */
-async function check(
-  before: string,
-  after: string,
-  states: Record<string, Partial<HostFacts> | "dead">,
-  more?: object,
-) {
-  const handler = hostPreflight(new Map(), ({ host }, paths) => {
+/** By address. A host that is not among them is empty. */
+type HostStates = Record<string, Partial<HostFacts> | "dead">;
+
+function createPreflight(states: HostStates) {
+  const readFacts: typeof readHostFacts = ({ host }, paths) => {
     const state = states[host];
     if (state === "dead") return Promise.reject(new Error("No route to host"));
     const disks = Object.fromEntries(paths.map((path) => [path, { free: 2 ** 40, mount: "/" }]));
@@ -38,15 +35,19 @@ async function check(
       runsMember: false,
     };
     return Promise.resolve({ ...empty, disks, clockOffset: 0, ...state });
-  });
-  const failures = await handler.check?.(context, toInputs(before), toInputs(after, more));
+  };
+  return hostPreflight(new Map(), readFacts, () => Promise.resolve([]));
+}
+
+async function check(before: string, after: string, states: HostStates, more?: object) {
+  const failures = await createPreflight(states).check?.(context, toInputs(before), toInputs(after, more));
   return (failures ?? []).map(({ reason }) => reason).join("\n");
 }
 
 const three = "a@1 b@2 c@3";
 
 test("reports every problem with its host", async () => {
-  const states: Parameters<typeof check>[2] = {
+  const states: HostStates = {
     1: "dead",
     2: { busyPorts: ["udp/8382"], clockOffset: -3_000 },
     3: { missing: ["tar"], disks: {} },
@@ -84,6 +85,18 @@ test("rejects moves that would leave the data behind", async () => {
 
 test("rejects a backup directory that is not shared", async () => {
   assert.match(await check(three, three, {}, { backupDirectory: "/backups" }), /\/backups is on the root file system/);
+});
+
+test("reports empty hosts only on its creation, and only if no member runs or has data", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: 1_000 });
+  const create = async (states: HostStates) => (await createPreflight(states).create(context, toInputs(three))).state;
+  const state = await create({});
+  assert.equal(state["emptyAt"], 1_000);
+  for (const facts of [{ hasData: true }, { runsMember: true }])
+    assert.equal((await create({ 3: facts }))["emptyAt"], 0);
+  await assert.rejects(create({ 3: "dead" }), /No route to host/);
+  const updated = await createPreflight({}).update(context, "orders", state, toInputs(three));
+  assert.equal(updated["emptyAt"], 0);
 });
 
 test("a port of the cluster's own units is not busy", () => {

@@ -3,7 +3,7 @@ import type * as z from "zod";
 import { hostPreflightInputs } from "../../resources/host/inputs/units.ts";
 import { rejectClusterRename } from "../cluster/cluster-rename.ts";
 import { createHandler } from "../core/create-handler.ts";
-import type { Handler, Properties } from "../core/handler.ts";
+import type { Context, Handler, Properties } from "../core/handler.ts";
 import { readInputs } from "../core/inputs.ts";
 import { type HostFacts, type PreflightHost, type readHostFacts } from "./host-facts.ts";
 import { architectures, prepareUploads } from "./install.ts";
@@ -25,9 +25,21 @@ const maxClockOffset = 2_500;
 const mebibyte = 2 ** 20;
 const requiredSpace = { config: 16 * mebibyte, data: 512 * mebibyte, programs: 1_024 * mebibyte };
 
-export function hostPreflight(listed: ListedHosts, readFacts: typeof readHostFacts): Handler {
+export function hostPreflight(
+  listed: ListedHosts,
+  readFacts: typeof readHostFacts,
+  download = prepareUploads,
+): Handler {
+  /** A download that fails stops the update here, before any host is changed. */
+  const prepareHosts = async (context: Context, inputs: Inputs, old: Properties): Promise<Properties> => {
+    await Promise.all(inputs.hosts.map((host) => download(host, context)));
+    const addresses = inputs.hosts.map(({ host }) => host);
+    await Promise.all(listLeavingHosts(old, inputs).map((host) => admitOnLeavingHost(host, inputs.cluster, addresses)));
+    return { ...inputs, previousHosts: listPreviousHosts(old, inputs), emptyAt: 0 };
+  };
+
   return createHandler(hostPreflightInputs, {
-    outputs: ["previousHosts"],
+    outputs: ["previousHosts", "emptyAt"],
     getId: ({ cluster }) => cluster,
     predictOutputs: (old, news) => ({ previousHosts: listPreviousHosts(old, readInputs(hostPreflightInputs, news)) }),
 
@@ -70,15 +82,14 @@ export function hostPreflight(listed: ListedHosts, readFacts: typeof readHostFac
       return problems.map((reason) => ({ property: "hosts[]", reason }));
     },
 
-    // A download that fails then stops the update before any host is changed.
-    async update(context, inputs, old) {
-      await Promise.all(inputs.hosts.map((host) => prepareUploads(host, context)));
-      const addresses = inputs.hosts.map(({ host }) => host);
-      await Promise.all(
-        listLeavingHosts(old, inputs).map((host) => admitOnLeavingHost(host, inputs.cluster, addresses)),
-      );
-      return { ...inputs, previousHosts: listPreviousHosts(old, inputs) };
+    async create(context, inputs) {
+      const state = await prepareHosts(context, inputs, {});
+      const members = await Promise.all(inputs.hosts.filter(({ member }) => member).map((host) => readFacts(host, [])));
+      const isEmpty = members.every(({ hasData, runsMember }) => !hasData && !runsMember);
+      return isEmpty ? { ...state, emptyAt: Date.now() } : state;
     },
+
+    update: prepareHosts,
   });
 }
 

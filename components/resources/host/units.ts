@@ -17,9 +17,11 @@ export class HostPreflight extends KitResource {
 
   /** The addresses that the latest change removed from the list. */
   declare readonly previousHosts: pulumi.Output<string[]>;
+  /** When its creation found no running member and no data, in milliseconds since the epoch. Otherwise, or after an update, 0. */
+  declare readonly emptyAt: pulumi.Output<number>;
 
   constructor(name: string, args: HostPreflightArgs, opts?: pulumi.CustomResourceOptions) {
-    super(HostPreflight.__pulumiType, name, { previousHosts: undefined, ...args }, opts);
+    super(HostPreflight.__pulumiType, name, { previousHosts: undefined, emptyAt: undefined, ...args }, opts);
   }
 }
 

@@ -42,7 +42,7 @@ export interface Children extends CommonChildren {
   password: RandomToken;
   /** Transfers leadership before nodes are restarted. */
   leader: LeaderLast;
-  /** Members first. Each depends on the previous one, so an update restarts one at a time. */
+  /** Members first. Each depends on the previous one, so an update restarts one at a time. A new cluster's members start together. */
   units: NodeUnit[];
   members: ClusterMembers;
   /** The supporting services, by service and host name, for example `load-balancer-a`. */
@@ -64,7 +64,7 @@ type Keys = Pick<Children, "token" | "adminToken" | "backupPassword" | "password
 
 export function createChildren(context: HostsContext): Children {
   const { name, component, plan, structure } = context;
-  const childOptions = (...dependsOn: pulumi.Resource[]) => ({ parent: component, dependsOn });
+  const childOptions = (...dependsOn: pulumi.Input<pulumi.Resource>[]) => ({ parent: component, dependsOn });
   const cluster = structure.name;
   const preflightArgs = {
     cluster,
@@ -116,11 +116,14 @@ export function createChildren(context: HostsContext): Children {
   const firewalls = firewall.enabled ? list.map((host) => addService(host, "firewall", checks)) : [];
   const trust = createBalancerTrust(context, keys.certificates, childOptions(...checks));
 
+  const isNew = isNewCluster(preflight);
   const units: NodeUnit[] = [];
   for (const host of listNodeHosts(structure)) {
     const owned = ["host", "config", "secretConfig", "files"] as const;
     const args = override(context, "unit", getUnitArgs(context, host, keys), owned);
-    const options = childOptions(...checks, ...firewalls, ...trust, ...units.slice(-1));
+    const previous = units.at(-1) ?? preflight;
+    const predecessors = host.roles.includes("member") ? [isNew.apply((yes) => (yes ? preflight : previous))] : units;
+    const options = childOptions(...checks, ...firewalls, ...trust, ...predecessors);
     units.push(new NodeUnit(`${name}-unit-${host.name}`, args, options));
   }
   const nodes = forMembers(({ node, ...reach }) => ({ ...reach, checksum: node.checksum }));
@@ -140,6 +143,17 @@ export function createChildren(context: HostsContext): Children {
     }
   }
   return { preflight, ...keys, leader, units, members, services };
+}
+
+/**
+ * Whether the preflight has found the members' hosts empty during this run, so that there is no member to disrupt. Later runs
+ * get the same output from the state, also if they skip the preflight with `--target`, so only a time within this run counts.
+ */
+function isNewCluster({ id, emptyAt }: HostPreflight): pulumi.Output<boolean> {
+  // A saved plan must have the dependencies of the update. A preview knows the ID only if the preflight exists.
+  if (pulumi.runtime.isDryRun()) return id.apply(() => false);
+  const start = Date.now();
+  return emptyAt.apply((time) => start <= time && time <= Date.now());
 }
 
 type Member = ReturnType<typeof listMembers>[number];
