@@ -87,19 +87,18 @@ test("this check detects an unknown field and an overprivileged pod", async () =
 });
 
 test("admission policy expressions pass type checking", async () => {
-  const names = policies
-    .filter(({ kind }) => kind === "ValidatingAdmissionPolicy")
-    .map(({ metadata }) => metadata.name);
-  assert.equal(names.length, 5);
-  for (const name of names) {
-    // The policies are checked concurrently, so the first wait covers all five.
-    const status = await until(`${name} is checked`, 900_000, async () => {
-      const text = await kubernetes.kubectl("get", "validatingadmissionpolicy", name, "--output", "json");
-      const policy = JSON.parse(text) as { status?: { observedGeneration?: number; typeChecking?: object } };
-      return policy.status?.observedGeneration === undefined ? undefined : policy.status;
-    });
-    assert.deepEqual(status.typeChecking ?? {}, {}, name);
-  }
+  // The policies' wildcard turns the check off. They all have the same expressions, so one copy without it is enough.
+  const policy = policies.find(({ kind }) => kind === "ValidatingAdmissionPolicy") ?? assert.fail();
+  const resourceRules = [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["configmaps"] }];
+  const name = "type-checked";
+  const spec = { ...(policy["spec"] as object), matchConstraints: { resourceRules } };
+  await kubernetes.apply([{ ...policy, metadata: { name }, spec }]);
+  const status = await until(`${name} is checked`, 900_000, async () => {
+    const text = await kubernetes.kubectl("get", "validatingadmissionpolicy", name, "--output", "json");
+    const checked = JSON.parse(text) as { status?: { observedGeneration?: number; typeChecking?: object } };
+    return checked.status?.observedGeneration === undefined ? undefined : checked.status;
+  });
+  assert.deepEqual(status.typeChecking ?? {}, {});
 });
 
 test("kubeconform accepts every object with that server's schemas, and recognizes every kind", async () => {

@@ -36,7 +36,7 @@ test("the policy matches one ConfigMap and no other cluster", () => {
     resourceRules: [
       {
         apiGroups: [""],
-        apiVersions: ["v1"],
+        apiVersions: ["*"],
         operations: ["CREATE", "UPDATE"],
         resources: ["configmaps"],
         resourceNames: ["orders-config"],

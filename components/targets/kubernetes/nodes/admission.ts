@@ -142,7 +142,9 @@ export function planAdmission(layout: Layout): PlannedObject[] {
         resourceRules: [
           {
             apiGroups: [""],
-            apiVersions: ["v1"],
+            // ConfigMaps have only v1, but a wildcard turns off the controller manager's type check. That check only writes
+            // warnings to the status, and is expensive because it compiles all variables again for each expression.
+            apiVersions: ["*"],
             operations: ["CREATE", "UPDATE"],
             resources: ["configmaps"],
             resourceNames: [mountedNames.hot(layout)],
