@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { glob, readFile } from "node:fs/promises";
 import { layer, mapAt } from "@quorumkit/schema";
-import { imageTargets } from "../../../toolchain/image/names.ts";
-import { type Kubernetes, startKubernetes } from "../../support/kubernetes/cluster.ts";
+import type { KubernetesClient } from "../../support/kubernetes/client.ts";
 import { getAddresses } from "../../support/kubernetes/network.ts";
+import { provideKubernetes } from "../../support/kubernetes/shared.ts";
 import { findCommands } from "../../support/markdown.ts";
 import type { Changes } from "../../support/pulumi-project.ts";
 import { readStackCluster } from "../../support/stack-files.ts";
@@ -12,13 +12,13 @@ import type { Client } from "../../workloads/fixture.ts";
 import { bucket, bucketRegion, startBucket } from "../bucket.ts";
 import { connect, type Member } from "../cluster.ts";
 import { createOperatorProject } from "../project.ts";
-import { type Environment, Stack, type StackSettings, type Target } from "../stack.ts";
+import { Stack, type StackSettings, type Target } from "../stack.ts";
 import { getServiceOptions } from "./services.ts";
 
 /** @param getBase returns the options that a cluster of several members starts from */
-function createTarget(getBase: () => Changes): Target {
-  return async (shared): Promise<Environment> => {
-    const kubernetes = shared.adopt(await startKubernetes({ nodes: 1, images: imageTargets }), (own) => own.stop());
+function createTarget(getBase: () => Changes): Target<KubernetesStack> {
+  return async (shared) => {
+    const kubernetes = shared.adopt(await provideKubernetes(), ({ stop }) => stop());
     return {
       address: kubernetes.hostAddress,
       createStack: async (cleanup, workload, members) => {
@@ -44,18 +44,22 @@ export const startFirstRegion = createTarget(() => {
 /** The members' addresses are taken from the end of the range, and the test cluster assigns others from its start. */
 let lastAddress = 255;
 
-class KubernetesStack extends Stack {
-  readonly #kubernetes: Kubernetes;
+export class KubernetesStack extends Stack {
+  readonly #kubernetes: KubernetesClient;
   #address: string | undefined;
   /** If all disks are lost, the pods restart as an empty cluster. Clients must not write to it before the restore. */
   #isLost = false;
 
-  private constructor(kubernetes: Kubernetes, settings: StackSettings) {
+  private constructor(kubernetes: KubernetesClient, settings: StackSettings) {
     super(settings);
     this.#kubernetes = kubernetes;
   }
 
-  static async init(kubernetes: Kubernetes, settings: StackSettings, base: Changes = {}): Promise<KubernetesStack> {
+  static async init(
+    kubernetes: KubernetesClient,
+    settings: StackSettings,
+    base: Changes = {},
+  ): Promise<KubernetesStack> {
     const stack = new KubernetesStack(kubernetes, settings);
     const own = {
       target: {
@@ -77,7 +81,8 @@ class KubernetesStack extends Stack {
     return stack;
   }
 
-  #kubectl(...args: string[]): Promise<string> {
+  /** Runs kubectl in the cluster's namespace. */
+  kubectl(...args: string[]): Promise<string> {
     return this.#kubernetes.kubectl("--namespace", this.clusterName, ...args);
   }
 
@@ -138,7 +143,7 @@ class KubernetesStack extends Stack {
   /** Deletes pods without a graceful shutdown: a stopped process ignores SIGTERM, so the kubelet kills it. */
   async #crash(members: readonly Member[]): Promise<void> {
     const pods = members.map(({ id }) => id);
-    const listed = await this.#kubectl(
+    const listed = await this.kubectl(
       "get",
       "pods",
       ...pods,
@@ -150,18 +155,18 @@ class KubernetesStack extends Stack {
       const groups = await readFile(file, "utf8").catch(() => "");
       if (containers.some((id) => groups.includes(id))) process.kill(Number(file.split("/")[2]), "SIGSTOP");
     }
-    await this.#kubectl("delete", "pods", ...pods, "--grace-period=1");
+    await this.kubectl("delete", "pods", ...pods, "--grace-period=1");
   }
 
   /** The StatefulSet restarts the members at once, on new volumes. */
   async destroyDisks(members: readonly Member[]): Promise<void> {
     this.#isLost = members.length === this.members.length;
-    await this.#kubectl("delete", "pvc", ...members.map(({ id }) => `data-${id}`), "--wait=false");
+    await this.kubectl("delete", "pvc", ...members.map(({ id }) => `data-${id}`), "--wait=false");
     await this.#crash(members);
   }
 
   findIncarnation({ id }: Member): Promise<string> {
-    return this.#kubectl("get", "pod", id, "--output", "jsonpath={.metadata.uid}");
+    return this.kubectl("get", "pod", id, "--output", "jsonpath={.metadata.uid}");
   }
 
   restart(): Promise<void> {
@@ -184,8 +189,8 @@ class KubernetesStack extends Stack {
   }
 
   protected async readLogs(): Promise<Map<string, string>> {
-    const logs = new Map([["objects", await this.#kubectl("get", "pods,pvc,services,events", "--output", "wide")]]);
-    for (const pod of (await this.#kubectl("get", "pods", "--output", "name")).split("\n").filter(Boolean)) {
+    const logs = new Map([["objects", await this.kubectl("get", "pods,pvc,services,events", "--output", "wide")]]);
+    for (const pod of (await this.kubectl("get", "pods", "--output", "name")).split("\n").filter(Boolean)) {
       const args = ["--namespace", this.clusterName, "logs", "--all-containers", pod];
       logs.set(pod.replace("pod/", ""), (await this.#kubernetes.tryKubectl(args)).stdout);
     }
@@ -194,10 +199,10 @@ class KubernetesStack extends Stack {
 
   async [Symbol.asyncDispose](): Promise<void> {
     const policies = "validatingadmissionpolicies,validatingadmissionpolicybindings";
-    await this.#kubectl("delete", policies, "--selector", `app.kubernetes.io/instance=${this.clusterName}`);
+    await this.kubectl("delete", policies, "--selector", `app.kubernetes.io/instance=${this.clusterName}`);
     // Otherwise the load balancer's pods would drain for minutes.
-    await this.#kubectl("delete", "statefulsets,deployments,replicasets", "--all", "--cascade=orphan");
-    await this.#kubectl("delete", "pods", "--all", "--grace-period=1");
-    await this.#kubectl("delete", "namespace", this.clusterName, "--ignore-not-found");
+    await this.kubectl("delete", "statefulsets,deployments,replicasets", "--all", "--cascade=orphan");
+    await this.kubectl("delete", "pods", "--all", "--grace-period=1");
+    await this.kubectl("delete", "namespace", this.clusterName, "--ignore-not-found");
   }
 }

@@ -1,8 +1,10 @@
 /** One cluster for all test files of a run that need nothing special. They use it one after the other. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { imageTargets } from "../../../toolchain/image/names.ts";
+import { findUsedFiles } from "../../../toolchain/testing/references.mjs";
 import { runAttached } from "../command.ts";
+import { root } from "../toolchain.ts";
 import { type Connection, KubernetesClient } from "./client.ts";
 import { startKubernetes } from "./cluster.ts";
 import { findDifferences, resetCluster, type Snapshot, takeSnapshot } from "./reset.ts";
@@ -54,7 +56,7 @@ if (import.meta.main) {
   const [command = "", ...args] = process.argv.slice(2);
   const files = args.filter((arg) => arg.endsWith(".test.ts"));
   const flags = args.filter((arg) => !files.includes(arg));
-  const sharing = files.filter((file) => readFileSync(file, "utf8").includes(`${provideKubernetes.name}(`));
+  const sharing = files.filter((file) => findUsedFiles(root, [file]).has(relative(root, import.meta.filename)));
   const others = files.filter((file) => !sharing.includes(file));
   const sharingCode = sharing.length > 0 ? await runWithSharedCluster(command, [...flags, ...sharing]) : 0;
   const othersCode = others.length > 0 ? await runAttached(command, [...flags, ...others]) : 0;
