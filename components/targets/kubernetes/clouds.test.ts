@@ -212,7 +212,12 @@ describe("rolling updates behind an NLB", () => {
       return [pod?.containers[0]?.["lifecycle"], pod?.["terminationGracePeriodSeconds"]];
     };
     const services = ["public", "load-balancer"].map((name) => `coordinator-${name}.coordinator.svc.cluster.local`);
-    assert.deepEqual(timing(west), [{ preStop: planDrainHook({ seconds: 150, services }) }, 185]);
+    assert.deepEqual(timing(west), [{ preStop: planDrainHook(150, services) }, 185]);
+    const path = "/spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds";
+    const shortened = planKubernetes(shipped, undefined, {
+      "load-balancer": { patch: [{ op: "replace", path, value: 60 }] },
+    });
+    assert.deepEqual(timing(shortened.value ?? assert.fail()), [{ preStop: planDrainHook(60, services) }, 185]);
     assert.match(annotationsOf(west, "public")[`${aws}target-group-attributes`] ?? "", /timeout_seconds=185,/);
     assert.deepEqual(timing(plan(single)), [{ preStop: { sleep: { seconds: 5 } } }, 40]);
   });

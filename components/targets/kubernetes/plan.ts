@@ -18,6 +18,7 @@ import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
 import { regionProblems } from "../../plan/regions/problems.ts";
 import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
+import { endDrainWithServices } from "./addons/drain.ts";
 import { addonProblems, clientProblems, planAddons, policyProblems } from "./addons/index.ts";
 import { ignoredReceiverWarnings } from "./addons/operator.ts";
 import {
@@ -158,7 +159,7 @@ function overrideAll(
     const key = `${prefix}${object.key}`;
     const { args, problems: wrong } = applyOverride(object.manifest, overrides[key], []);
     problems.push(...wrong.map((message) => overrideProblem(`overrides.${key}`, message)));
-    return { ...object, manifest: args };
+    return endDrainWithServices(planned.spec, { ...object, manifest: args });
   });
   const witnessResult = planned.witness && overrideAll(planned.witness, overrides, witnessPrefix);
   const plan = { ...planned, objects, ...(witnessResult && { witness: witnessResult.plan }) };

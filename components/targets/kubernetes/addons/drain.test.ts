@@ -6,7 +6,7 @@ import { planDrainHook } from "./drain.ts";
 
 /** Runs the hook on a mock clock, and returns the second in which it exits. `getError` returns the code of a failed lookup. */
 async function runHook(t: TestContext, getError: (name: string, second: number) => string | undefined) {
-  const { exec } = planDrainHook({ seconds: 150, services: ["public", "headless"] }) as { exec: { command: string[] } };
+  const { exec } = planDrainHook(150, ["public", "headless"]);
   const [node, , program = "", ...args] = exec.command;
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval"] });
   const exit = t.mock.fn();

@@ -8,7 +8,7 @@ import type { PlannedService } from "../../../plan/service.ts";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { objectName, selectorLabels, serviceFqdn } from "../../../plan/kubernetes-names.ts";
+import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { nodeFqdn } from "../placement.ts";
 import { planObject } from "../common.ts";
 import { nlbDrainSeconds, statusPort, usesNlb } from "./nlb.ts";
@@ -65,15 +65,11 @@ export function planBalancers(layout: Layout): PlannedObject[] {
   const { balancers: replicas } = spec.target.kubernetes;
   // Each pod in turn waits for its readiness gate, which can exceed Pulumi's default of ten minutes.
   const annotations = { "pulumi.com/timeoutSeconds": String((replicas + 1) * nlbRegistrationSeconds) };
-  // A destroy deletes both Services, and with them the NLB, before the pods. One alone may be missing if an override renames it.
-  const services = [serviceFqdn(spec, "public"), serviceFqdn(spec, component)];
   return [
     ...planWorkload(layout, balancer, {
       replicas,
       sidecars,
-      ...(usesNlb(spec)
-        ? { drain: { seconds: nlbDrainSeconds, services }, annotations }
-        : { drain: { seconds: drainSeconds } }),
+      ...(usesNlb(spec) ? { drainSeconds: nlbDrainSeconds, annotations } : { drainSeconds }),
       // This Service is for metrics scraping. Clients use a separate one.
       headless: true,
       ports: { metrics: metricsPorts.loadBalancer, nginx: metricsPorts.nginx },

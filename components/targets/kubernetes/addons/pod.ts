@@ -5,7 +5,6 @@ import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { restrictedPodSpec, containerSecurity, pullSecrets, toSeconds, escapeExpansion } from "../common.ts";
-import { type Drain, planDrainHook } from "./drain.ts";
 
 type Container = types.input.core.v1.Container;
 type PodSpec = types.input.core.v1.PodSpec;
@@ -22,12 +21,13 @@ interface PodOptions {
   volumes: readonly types.input.core.v1.Volume[];
   mounts: readonly types.input.core.v1.VolumeMount[];
   environment?: readonly types.input.core.v1.EnvVar[];
-  drain?: Drain | undefined;
+  /** Seconds that a terminating pod keeps serving, because clients may still be routed to it. */
+  drainSeconds?: number;
   replicas: number;
 }
 
 export function podSpec(layout: Layout, options: PodOptions) {
-  const { component, services, volumes, drain, replicas } = options;
+  const { component, services, volumes, drainSeconds = 0, replicas } = options;
   const [{ user, temporary, stopTimeout }] = services;
   const { securityContext, ...confined } = restrictedPodSpec(user);
   const lowPort = services.some(({ ports }) => ports.some(({ port }) => port < 1024));
@@ -38,7 +38,7 @@ export function podSpec(layout: Layout, options: PodOptions) {
       // This allows low ports without a capability, and restricted pod security permits it.
       ...(lowPort ? { sysctls: [{ name: "net.ipv4.ip_unprivileged_port_start", value: "0" }] } : {}),
     },
-    terminationGracePeriodSeconds: toSeconds(stopTimeout) + (drain?.seconds ?? 0),
+    terminationGracePeriodSeconds: toSeconds(stopTimeout) + drainSeconds,
     ...pullSecrets(layout.spec),
     ...(replicas > 1 ? { topologySpreadConstraints: spreadConstraints(layout, component, replicas) } : {}),
     containers: services.map((service, position) =>
@@ -55,7 +55,7 @@ export function podSpec(layout: Layout, options: PodOptions) {
 }
 
 function mainContainer(layout: Layout, service: PlannedService, options: PodOptions): Container {
-  const { mounts, environment = [], drain } = options;
+  const { mounts, environment = [], drainSeconds = 0 } = options;
   const temporary = service.temporary.map(({ path }, position) => ({
     name: `temporary-${position + 1}`,
     mountPath: path,
@@ -63,7 +63,7 @@ function mainContainer(layout: Layout, service: PlannedService, options: PodOpti
   return {
     ...container(layout, service),
     ...(environment.length === 0 ? {} : { env: [...environment] }),
-    ...(drain === undefined ? {} : { lifecycle: { preStop: planDrainHook(drain) } }),
+    ...(drainSeconds === 0 ? {} : { lifecycle: { preStop: { sleep: { seconds: drainSeconds } } } }),
     volumeMounts: [...mounts, ...temporary],
   };
 }

@@ -5,7 +5,6 @@ import type { PlannedService } from "../../../plan/service.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { claimSpec, planObject, podLabels, escapeExpansion, servicePort } from "../common.ts";
-import type { Drain } from "./drain.ts";
 import { planFiles, planMounts } from "./files.ts";
 import { podSpec } from "./pod.ts";
 
@@ -20,8 +19,8 @@ export interface WorkloadOptions {
   existingConfigMaps?: Readonly<Record<string, string>>;
   /** Size of each volume. Default: 1Gi. */
   volumeSize?: string;
-  /** How long a terminating pod keeps serving. Default: it stops at once. */
-  drain?: Drain;
+  /** Seconds that a terminating pod keeps serving. Default: 0. */
+  drainSeconds?: number;
   /** Annotations of the Deployment or StatefulSet. */
   annotations?: Readonly<Record<string, string>>;
   /** Keys of the objects that it depends on. */
@@ -44,7 +43,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
     layout.spec,
     service.hostPaths.map(({ path }) => path),
   );
-  const { replicas = 1, sidecars = [], drain, annotations = {}, after = [], volumeSize = "1Gi" } = options;
+  const { replicas = 1, sidecars = [], drainSeconds = 0, annotations = {}, after = [], volumeSize = "1Gi" } = options;
   const selector = { matchLabels: selectorLabels(layout.spec, component) };
   const template = {
     metadata: {
@@ -61,7 +60,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
         ...service.volumes.map(({ path }, position) => ({ name: claimName(position), mountPath: path })),
       ],
       environment: environment.variables,
-      drain,
+      drainSeconds,
       replicas,
     }),
   };
