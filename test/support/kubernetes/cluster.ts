@@ -39,7 +39,7 @@ export interface KubernetesOptions {
   customResources?: readonly CrdProject[];
   /**
    * Whether admission policy expressions are type-checked, with the result in their status. This is slow: see
-   * `docs/kubernetes.md`. Default: false.
+   * `docs/internals/kubernetes.md`. Default: false.
    */
   checksPolicies?: boolean;
   /** Aborts the startup and tears down whatever was started. */
