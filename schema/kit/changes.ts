@@ -86,7 +86,9 @@ export function withoutHotOptions(schema: z.core.$ZodType, value: unknown): unkn
     Object.entries(value).flatMap(([key, item]) => {
       const field = shape[key];
       const kept: unknown = field === undefined ? item : withoutHotOptions(field, item);
-      return kept === undefined ? [] : [[key, kept]];
+      // An optional section with only hot options can be added and removed without a restart.
+      const isAbsent = kept === undefined || (field instanceof z.ZodOptional && canonicalJson(kept) === "{}");
+      return isAbsent ? [] : [[key, kept]];
     }),
   );
 }

@@ -88,6 +88,13 @@ test("changing a retired option needs no restart or migration", () => {
   assert.equal(restartChecksum(after), restartChecksum(before));
 });
 
+test("removing a section that has only hot options needs no restart", () => {
+  const before = node({ restore: { from: "s3://backups/orders" } }).value;
+  const after = node({}).value;
+  assert.ok(before && after);
+  assert.equal(restartChecksum(after), restartChecksum(before));
+});
+
 test("retired options leave the reference and the editor's completion, and are deprecated in the args", () => {
   const files = generatedFiles();
   assert.equal(files.has("docs/reference/options/gc.md"), false);

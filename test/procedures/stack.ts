@@ -140,7 +140,7 @@ export abstract class Stack<Node extends Member = Member> extends Cluster<Node> 
     return this.restoreFrom(from, findCommands("restore", "pulumi up --stack prod --refresh --yes"));
   }
 
-  /** Runs commands of docs/restore.md that set `restore`, and removes the option afterwards. */
+  /** Runs commands of docs/restore.md that set `restore`. The next update removes the option, which restarts no member. */
   protected async restoreFrom(from: string, commands: string): Promise<void> {
     await this.deploy(commands.replace(/s3:\S+/, from));
     await this.edit({ restore: undefined });

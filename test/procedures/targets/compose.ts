@@ -105,7 +105,8 @@ class ComposeStack extends Stack {
   async #list(kind: "container" | "network" | "volume"): Promise<string[]> {
     const format = kind === "container" ? ["--all", "--format", "{{.Names}}"] : ["--format", "{{.Name}}"];
     // Volumes have no labels.
-    const filter = kind === "volume" ? `name=^${this.name}-${this.clusterName}` : `label=quorumkit.cluster=${this.clusterName}`;
+    const filter =
+      kind === "volume" ? `name=^${this.name}-${this.clusterName}` : `label=quorumkit.cluster=${this.clusterName}`;
     const listed = await this.#docker.docker(kind, "ls", "--filter", filter, ...format);
     return listed.split("\n").filter(Boolean);
   }
