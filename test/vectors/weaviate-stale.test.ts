@@ -1,11 +1,22 @@
 /** A member that has missed writes never contributes stale results. */
 import assert from "node:assert/strict";
+import { cp, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertProblem } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { encodeId } from "../../node-runtime/workloads/vectors/weaviate/filters.ts";
 import { until } from "../support/until.ts";
-import { assertFound, batchOf, documentOf, GrapeCluster, listAll, seedsOf, untilRedundant } from "./grape-cluster.ts";
+import {
+  assertFound,
+  batchOf,
+  documentOf,
+  GrapeCluster,
+  listAll,
+  seedsOf,
+  untilFound,
+  untilRedundant,
+} from "./grape-cluster.ts";
 
 interface StoredObject {
   class: string;
@@ -59,6 +70,32 @@ for (const [members, shards] of [
     t.diagnostic(`${reads} rounds of reads`);
   });
 }
+
+test("searches fail instead of omitting documents if a majority of the replicas is put back from older copies", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  const client = cluster.client("node-1");
+  const writeAndStop = async (first: number): Promise<void> => {
+    await client.post("documents/batch", batchOf(first, 50));
+    await cluster.untilOffloaded("node-1");
+    await Promise.all(running.others().map((id) => running.stop(id)));
+  };
+  const directories = ["node-1", "node-2"].map((id) => join(running.setup(id).dataDirectory, "vector-store"));
+  await writeAndStop(0);
+  for (const directory of directories) await cp(directory, `${directory}-old`, { recursive: true });
+  await cluster.launch(...running.others());
+  await writeAndStop(50);
+  for (const directory of directories) {
+    await rm(directory, { recursive: true });
+    await rename(`${directory}-old`, directory);
+  }
+
+  await cluster.launch("node-1", "node-2");
+  for (const search of [{ query: "document" }, { vector: documentOf(70).vector }])
+    assertProblem(await client.send("POST", "search", search), "index-unavailable");
+  await cluster.launch("node-3");
+  await untilFound(client, seedsOf(0, 100));
+});
 
 test("members that are ready after a restart serve reads, although no replica has caught up", async (t) => {
   const cluster = await GrapeCluster.start(t, 3);

@@ -5,7 +5,7 @@
  * A copied replica needs the same repair, because Weaviate copies objects that are newer than the copy of the graph.
  */
 import { existsSync } from "node:fs";
-import { rm, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectories } from "../../../common/files.ts";
 import type { Mirror } from "./mirror.ts";
@@ -15,26 +15,44 @@ import { suspectWritesKey } from "./records.ts";
 const markerName = "clean-shutdown";
 const suspectWrites = { operation: "put", key: suspectWritesKey, value: "" } as const;
 
-/** @param directory of the instance. If this fails, the next start only causes a needless repair. */
-export function markCleanShutdown(directory: string): Promise<void> {
-  return writeFile(join(directory, markerName), "").catch(() => undefined);
+/**
+ * If this fails, the next start only causes a needless repair.
+ * @param directory of the instance
+ * @param launch as {@link recordLaunch} has returned it
+ */
+export function markCleanShutdown(directory: string, launch: number): Promise<void> {
+  return writeFile(join(directory, markerName), String(launch)).catch(() => undefined);
 }
 
-/** Must precede each start of a registered instance. */
-export async function recordCrashIfUnclean(
-  mirror: Mirror,
+/**
+ * Must precede each start of a registered instance. It records a crash unless the directory is as the latest launch has left it
+ * in a clean shutdown. So an older copy of the directory counts as a crash, because it lacks acknowledged writes too.
+ * @returns the number of this launch
+ */
+export async function recordLaunch(
+  mirror: Pick<Mirror, "instances" | "updateInstance">,
   { name, directory }: { name: string; directory: string },
-): Promise<void> {
+): Promise<number> {
   const marker = join(directory, markerName);
-  if (existsSync(join(directory, "raft")) && !existsSync(marker)) {
+  // Earlier releases write an empty marker, which counts as launch 0.
+  const cleanLaunch = await readFile(marker, "utf8").then(
+    (text) => Number(text) || 0,
+    () => -1,
+  );
+  const latestLaunch = mirror.instances.get(name)?.launch ?? 0;
+  if (existsSync(join(directory, "raft")) && cleanLaunch < latestLaunch) {
     await mirror.updateInstance(
       name,
       ({ unrepairedCrashes = 0 }) => ({ unrepairedCrashes: unrepairedCrashes + 1, hasDamagedGraphs: true }),
       [suspectWrites],
     );
   }
+  const launch = Math.max(cleanLaunch, latestLaunch) + 1;
+  // A full etcd must not keep Weaviate from starting.
+  await mirror.updateInstance(name, () => ({ launch })).catch(() => undefined);
   await rm(marker, { force: true });
   await syncDirectories([directory]);
+  return launch;
 }
 
 /** Must precede the deletion of the transfer, so that the next leader finds one of the two. */

@@ -13,7 +13,7 @@ import { checkDisk } from "../capacity.ts";
 import { latestFormat } from "./classes.ts";
 import { WeaviateClient } from "./client.ts";
 import { linkDeadEnds } from "./graph-log.ts";
-import { markCleanShutdown, recordCrashIfUnclean } from "./index-repair.ts";
+import { markCleanShutdown, recordLaunch } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
 import { formatKey, type Instance, putInstance, secretKey } from "./records.ts";
@@ -207,6 +207,7 @@ export class LocalInstance {
   async #supervise(name: string, secret: string): Promise<EngineSupervisor> {
     const { mirror, config, settings, log } = this.#deps;
     const directory = join(this.#home, name);
+    let launchNumber = 0;
     const command = async (): Promise<ReturnType<typeof describeLaunch> & { host: string }> => {
       const minorVersion = await this.#checkVersion();
       if (minorVersion !== previousMinor) await deleteOldSnapshots(directory);
@@ -218,7 +219,7 @@ export class LocalInstance {
       if (lost.length > 0) log.warn("all other Weaviate instances are gone, so this one continues alone");
       const isRegistered = mirror.secret === secret;
       await linkDeadEnds(directory, minorVersion);
-      if (isRegistered) await recordCrashIfUnclean(mirror, { name, directory });
+      if (isRegistered) launchNumber = await recordLaunch(mirror, { name, directory });
       const launch: Launch = {
         name,
         address,
@@ -239,7 +240,7 @@ export class LocalInstance {
       log,
       environment: process.env,
       stopMilliseconds: 25_000,
-      onCleanExit: () => markCleanShutdown(directory),
+      onCleanExit: () => markCleanShutdown(directory, launchNumber),
     });
     await supervisor.start();
     return supervisor;

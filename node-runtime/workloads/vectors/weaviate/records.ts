@@ -43,6 +43,8 @@ export interface Instance extends Freshness {
   /** `joining`: not in Weaviate's Raft yet. `draining`: its replicas move away. `retired`: it never runs again. */
   readonly state: "joining" | "active" | "draining" | "retired";
   readonly diskFull: boolean;
+  /** Increases with each start, so that an older copy of its directory is detected. */
+  readonly launch?: number | undefined;
   /** The number of crashes since its last repair, if there were any. */
   readonly unrepairedCrashes?: number | undefined;
   /** Set from a crash until a repair has checked its graphs. That repair may still fail, because documents are lost. */
