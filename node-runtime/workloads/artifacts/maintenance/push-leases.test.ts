@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test, type TestContext } from "node:test";
 import { base, startClockedNode } from "../../../../test/artifacts/clocked-node.ts";
-import { indexType } from "../../../../test/artifacts/support.ts";
+import { indexType, manifestType } from "../../../../test/artifacts/support.ts";
 import { temporaryFolder } from "../../../../test/support/temporary.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import type { ArtifactContext } from "../context.ts";
@@ -55,6 +55,31 @@ test("a manifest that waits for the lock keeps the blobs and manifests that had 
   whileQueued(t, outlastGracePeriod);
   await client.pushManifest("app", "v1", { manifests: [child] }, indexType);
   await client.pull("app", "v1");
+});
+
+test("a manifest whose body arrives slowly keeps its blobs", async (t) => {
+  const { client, collect, skipHours } = await startClockedNode(t);
+  const config = await client.pushBlob("app", Buffer.from("{}"));
+  const bytes = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType: manifestType, config, layers: [] }));
+  const headers = { "content-type": manifestType, "content-length": bytes.length };
+  const leased = Promise.withResolvers<undefined>();
+  const hold = t.mock.method(
+    PushLeases.prototype,
+    "hold",
+    function (this: PushLeases, name: string, push: () => Promise<unknown>) {
+      hold.mock.restore();
+      return this.hold(name, () => {
+        leased.resolve(undefined);
+        return push();
+      });
+    },
+  );
+  const { open, status } = client.begin("PUT", "/v2/app/manifests/v1", bytes.subarray(0, 10), headers);
+  await leased.promise;
+  skipHours(24);
+  assert.equal((await collect())["unlinked_blobs"], 0);
+  open.end(bytes.subarray(10));
+  assert.equal(await status, 201);
 });
 
 test("other members honor a lease until its node restarts or stops renewing it", async (t) => {

@@ -47,14 +47,16 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
     if (tags.length > maxTagsPerTransaction) {
       throw artifactProblem("invalid-manifest", `one request can set at most ${maxTagsPerTransaction} tags`);
     }
-    const bytes = await readManifest(deps, request);
-    const manifest = parseManifest(bytes, request.headers["content-type"]);
-    const condition = readCondition(request, tags[0]);
-    if (tags.length !== 1 && (condition.ifMatch ?? condition.ifNoneMatch) !== undefined) {
-      throw new ApiProblem("invalid-request", "If-Match and If-None-Match need exactly one tag");
-    }
-    const push = { bytes, manifest, digest: named, tags, condition, author: request.holder };
-    const { digest } = await pushes.hold(name, () => catalog.push(name, push));
+    const { digest, manifest } = await pushes.hold(name, async () => {
+      const bytes = await readManifest(deps, request);
+      const parsed = parseManifest(bytes, request.headers["content-type"]);
+      const condition = readCondition(request, tags[0]);
+      if (tags.length !== 1 && (condition.ifMatch ?? condition.ifNoneMatch) !== undefined) {
+        throw new ApiProblem("invalid-request", "If-Match and If-None-Match need exactly one tag");
+      }
+      const push = { bytes, manifest: parsed, digest: named, tags, condition, author: request.holder };
+      return { ...(await catalog.push(name, push)), manifest: parsed };
+    });
     void reply.headers({
       location: `/v2/${name}/manifests/${digest}`,
       "docker-content-digest": digest,
