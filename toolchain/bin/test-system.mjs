@@ -69,11 +69,12 @@ await runCommand({ name: "npm run test:system", help, options, positionals: true
   const all = listParts(root);
   const named = [...requested, ...(values.changed ? findAffectedParts(root, await listChangedFiles(root)) : [])];
   const parts = named.length > 0 || values.changed ? selectParts(all, named) : all;
+  if (parts.length === 0)
+    console.error("no part is affected by the changes since the main branch. Commits on it do not count");
   if (values.list) {
     for (const { name } of parts) console.log(name);
     return 0;
   }
-  if (parts.length === 0) console.log("no part is affected by the changes");
   await ensurePackages();
   console.log(`TEST_SEED=${env.TEST_SEED}`);
   const progress = startProgress("running", process.stdout);

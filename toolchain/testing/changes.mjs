@@ -6,7 +6,7 @@ import { capture } from "../installer/process.mjs";
 import { otherFiles, productFiles } from "./coverage.mjs";
 import { findPart, listParts } from "./parts.mjs";
 import { findUsedFiles } from "./references.mjs";
-import { isTest, isTestCode } from "./test-files.mjs";
+import { isSystemTest, isTest, isTestCode } from "./test-files.mjs";
 
 /**
  * @param {string} root
@@ -52,7 +52,11 @@ function lookUp(coverage, file) {
  * @returns {string[] | undefined} the parts that it must pass, or undefined if nothing accounts for it
  */
 function findPartsOfFile(file, users) {
-  if (isTest(file)) return users;
+  if (isTest(file) && !isSystemTest(file)) return users;
+  if (isTest(file)) {
+    const part = findPart(file);
+    return part === undefined ? undefined : [part, ...users];
+  }
   const product = isTestCode(file) ? undefined : lookUp(productFiles, file);
   if (product) return [...product, ...users, "gate"];
   const declared = lookUp(otherFiles, file);
@@ -88,6 +92,7 @@ export function findAffectedParts(root, changed) {
   if (unmapped.length > 0) {
     throw new Problem("Selecting the parts", `no part covers ${unmapped.join(", ")}`, [
       "add the file or its folder to productFiles in toolchain/testing/coverage.mjs, with the parts that test it",
+      "if it is a system test, move it to a part's folder, or add a part in toolchain/testing/parts.mjs",
       "if it is not part of the product, add it to otherFiles there",
     ]);
   }

@@ -77,7 +77,13 @@ test("only the product selects the gate, and some files select nothing", (contex
 });
 
 test("a file that no part covers is an error that names it and the fix, unless it was deleted", (context) => {
-  const files = ["node-runtime/new/a.ts", "node-runtime/storefront/a.ts", "a b.ts", "test/support/unused.ts"];
+  const files = [
+    "node-runtime/new/a.ts",
+    "node-runtime/storefront/a.ts",
+    "a b.ts",
+    "test/support/unused.ts",
+    "test/new/a.test.ts",
+  ];
   const folder = temporaryFolder(context, Object.fromEntries(files.map((file) => [file, ""])));
   for (const file of files) {
     assert.throws(

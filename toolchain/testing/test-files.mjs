@@ -37,7 +37,7 @@ export function isTestCode(file) {
  * Outside test/, a test that needs a real engine or long waits is named `*.system.test.*`.
  * @param {string} file
  */
-function isSystemTest(file) {
+export function isSystemTest(file) {
   return file.startsWith("test/") || /\.system\.test\.\w+$/.test(file);
 }
 
