@@ -76,7 +76,7 @@ async function rotateKeys({ stack }: Deployment): Promise<Member> {
   return stack.findLeader();
 }
 
-async function clone({ stack, load }: Deployment): Promise<Member> {
+export async function clone({ stack, load }: Deployment): Promise<Member> {
   const backedUp = load.count;
   const { from } = await stack.waitForBackup();
   await using cloned = await stack.initClone();
@@ -101,7 +101,7 @@ export function restoreAfterTotalLoss(deployment: Deployment): Promise<Member> {
   return loseAllData(deployment, (from) => deployment.stack.restoreAfterTotalLoss(from));
 }
 
-function restoreInPlace(deployment: Deployment): Promise<Member> {
+export function restoreInPlace(deployment: Deployment): Promise<Member> {
   return loseAllData(deployment, () => deployment.stack.restoreInPlace());
 }
 

@@ -1,7 +1,8 @@
 /** The target kubernetes: members that are pods on a test cluster with one worker. */
 import assert from "node:assert/strict";
-import { glob, readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { layer, mapAt } from "@quorumkit/schema";
+import { tryRun } from "../../support/command.ts";
 import type { KubernetesClient } from "../../support/kubernetes/client.ts";
 import { getAddresses } from "../../support/kubernetes/network.ts";
 import { provideKubernetes } from "../../support/kubernetes/shared.ts";
@@ -151,10 +152,14 @@ export class KubernetesStack extends Stack {
       "jsonpath={..containerStatuses[*].containerID}",
     );
     const containers = listed.match(/[\da-f]{64}/g) ?? assert.fail(`${pods.join(", ")} have no containers`);
-    for await (const file of glob("/proc/[0-9]*/cgroup")) {
-      const groups = await readFile(file, "utf8").catch(() => "");
-      if (containers.some((id) => groups.includes(id))) process.kill(Number(file.split("/")[2]), "SIGSTOP");
+    const pids: string[] = [];
+    for (const pid of await readdir("/proc")) {
+      const groups = await readFile(`/proc/${pid}/cgroup`, "utf8").catch(() => "");
+      if (containers.some((id) => groups.includes(id))) pids.push(pid);
     }
+    assert.ok(pids.length > 0, `${pods.join(", ")} have no processes`);
+    // A short-lived process may have exited meanwhile.
+    await tryRun("kill", ["-STOP", ...pids]);
     await this.kubectl("delete", "pods", ...pods, "--grace-period=1");
   }
 
