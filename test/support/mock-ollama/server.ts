@@ -219,7 +219,7 @@ export class MockOllama {
         else fail(response, path, 404, `model '${String(body["model"])}' not found`);
         return;
       case "POST /api/pull":
-        this.#add({ name: withTag(body["model"]) });
+        this.#add({ name: withTag(body["model"] ?? body["name"]) });
         response.writeHead(200, { "content-type": "application/x-ndjson" });
         response.end(`${JSON.stringify({ status: "pulling manifest" })}\n${JSON.stringify({ status: "success" })}\n`);
         return;
