@@ -1,4 +1,5 @@
 /** Changes the manifests, versions and tags of repositories. Outside caches, no manifest refers to something that is missing. */
+import { forEachConcurrently } from "../../common/concurrently.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Operation } from "../../store/store.ts";
 import type { ArtifactContext } from "./context.ts";
@@ -302,25 +303,16 @@ export class Catalog {
       if (found.size !== size)
         throw artifactProblem("invalid-manifest", `${digest} has ${found.size} bytes, not ${size}`);
     };
-    await forEachReference(references, require);
+    await forEachConcurrently(references, concurrentReads, require);
   }
 
   /** A push lease does not protect a link whose grace period has already ended. */
   async #renewAll(name: string, references: readonly Reference[]): Promise<void> {
     const { store, links } = this.#deps;
-    await forEachReference(references, async ({ digest }) => {
+    await forEachConcurrently(references, concurrentReads, async ({ digest }) => {
       const link = await read(store, keys.link(name, digest));
       if (link !== undefined) await links.renew(link);
     });
-  }
-}
-
-async function forEachReference(
-  references: readonly Reference[],
-  visit: (reference: Reference) => Promise<void>,
-): Promise<void> {
-  for (let start = 0; start < references.length; start += concurrentReads) {
-    await Promise.all(references.slice(start, start + concurrentReads).map(visit));
   }
 }
 
