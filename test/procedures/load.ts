@@ -39,7 +39,7 @@ export class Load {
   /** Runs `work` under load, and reports the longest pause of the writes. */
   async during<Result>(t: TestContext, work: () => Promise<Result>, interval = retryInterval): Promise<Result> {
     const finished = new AbortController();
-    const pause = this.writeUntil(finished.signal, interval);
+    const pause = this.#writeUntil(finished.signal, interval);
     try {
       return await work();
     } finally {
@@ -53,7 +53,7 @@ export class Load {
    * @param interval the time between writes in ms, by which a pause can be underestimated
    * @returns the longest time in seconds that a write took before the abort, including its retries
    */
-  async writeUntil(signal: AbortSignal, interval = retryInterval): Promise<number> {
+  async #writeUntil(signal: AbortSignal, interval: number): Promise<number> {
     let longest = 0;
     let since: number | undefined;
     const endPause = (): void => {
