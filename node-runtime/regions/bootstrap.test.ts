@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { pino } from "pino";
+import { openTestStore } from "../store/testing/test-store.ts";
 import { branchTimeline } from "../backup/identity.ts";
-import { openTestStore } from "../workloads/tasks/testing/nodes.ts";
 import { fencedStore } from "./fenced-store.ts";
 import { CallError } from "./http-client.ts";
 import type { Evidence } from "./markers.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { openTestStore } from "../store/testing/test-store.ts";
 import { ApiProblem } from "../http/problem.ts";
 import type { Compare } from "../store/store.ts";
-import { openTestStore } from "../workloads/tasks/testing/nodes.ts";
 import { fencedStore } from "./fenced-store.ts";
 import { readState, writeState } from "./state.ts";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { pino } from "pino";
+import { openTestStore } from "../store/testing/test-store.ts";
 import type { Store } from "../store/store.ts";
-import { openTestStore } from "../workloads/tasks/testing/nodes.ts";
 import { replicatedPages } from "./replicated-keys.ts";
 import { ReplicaWriter } from "./replica-writer.ts";
 import { streamReplication } from "./replication-stream.ts";

@@ -123,7 +123,6 @@ export async function startModelNode(
 }
 
 /** An in-process store for these nodes. */
-export { openTestStore } from "../../node-runtime/workloads/tasks/testing/nodes.ts";
 
 /** Waits until the fleet satisfies a condition. */
 export function waitForFleet(

@@ -15,7 +15,8 @@ import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { freePorts } from "../support/ports.ts";
 import { provideOllama } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
-import { openTestStore, startModelNode, waitForFleet, type ModelNode } from "./model-nodes.ts";
+import { openTestStore } from "../../node-runtime/store/testing/test-store.ts";
+import { startModelNode, waitForFleet, type ModelNode } from "./model-nodes.ts";
 
 const timeout = 90_000;
 

@@ -1,19 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { base, startClockedNode } from "../../../test/artifacts/clocked-node.ts";
-import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { DeferredStore } from "../../store/deferred-store.ts";
-import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { keys } from "./layout.ts";
 import { RepositoryLocks } from "./transactions.ts";
 
 test("a change outlasts another node's long queue for the same lock", async (t) => {
-  const folder = temporaryFolder();
-  const store = await openEmbeddedStore({ directory: folder.path });
-  t.after(async () => {
-    await store.close();
-    folder[Symbol.dispose]();
-  });
+  const store = await openTestStore(t);
   // No backoff.
   t.mock.method(Math, "random", () => 0);
   const [here, other] = [new RepositoryLocks(store), new RepositoryLocks(store)];

@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fastify from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { jsonNull, toJsonText, type JsonText } from "../../common/json-text.ts";
 import { provideClientSignal } from "../../http/deadlines.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { TasksWorkload } from "./index.ts";
-import { createNode, openTestStore, recount } from "./testing/nodes.ts";
+import { createNode, recount } from "./testing/nodes.ts";
 
 async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: JsonText } = {}) {
   return (await tasks.service.submit({ type: "build", ...body }, "test")).located;

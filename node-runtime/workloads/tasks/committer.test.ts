@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import type { Store } from "../../store/store.ts";
 import { type Change, Committer, selectBatch } from "./committer.ts";
 import { ledgerKey } from "./layout.ts";
 import { type LogRecord, toStoredLedger } from "./ledger.ts";
-import { openTestStore } from "./testing/nodes.ts";
 
 const record: LogRecord = { at: 1, actor: "a", action: "submit", taskId: "t", type: "x", from: null, to: "pending" };
 const limits = { maximumKeyBytes: 4096, maximumValueBytes: 1e6, maximumOperations: 128, maximumTransactionBytes: 1e6 };

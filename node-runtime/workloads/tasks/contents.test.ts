@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checksumOf } from "@quorumkit/schema";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { toJsonText } from "../../common/json-text.ts";
 import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { idempotencyKey, taskKey } from "./layout.ts";
 import { taskBody } from "./task.ts";
-import { createNode, openTestStore } from "./testing/nodes.ts";
+import { createNode } from "./testing/nodes.ts";
 
 async function send(url: string, path: string, body?: string | Uint8Array<ArrayBuffer>) {
   const post = { method: "POST", headers: { "content-type": "application/json" } };

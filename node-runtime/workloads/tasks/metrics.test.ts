@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { jsonNull } from "../../common/json-text.ts";
-import { createNode, openTestStore } from "./testing/nodes.ts";
+import { createNode } from "./testing/nodes.ts";
 
 describe("task metrics", () => {
   it("count actions, report the cluster's tasks, and are served while the store is closed", async (test) => {

@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { jsonNull, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { TasksWorkload } from "./index.ts";
 import { indexEntries, readLocated, type LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
-import { indexKeys, createNode, openTestStore, recount } from "./testing/nodes.ts";
+import { indexKeys, createNode, recount } from "./testing/nodes.ts";
 
 type Command =
   | { kind: "submit"; node: number; priority: number; name: number | null; deadline: number | null; attempts: number }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import type { PageQuery } from "./route-common.ts";
-import { createNode, openTestStore } from "./testing/nodes.ts";
+import { createNode } from "./testing/nodes.ts";
 import type { TasksWorkload } from "./index.ts";
 import type { Operation } from "./operations-log.ts";
 

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { toJsonText } from "../../common/json-text.ts";
 import { taskPrefix } from "./layout.ts";
-import { createNode, openTestStore, type ObservedRead, watchReads } from "./testing/nodes.ts";
+import { createNode, type ObservedRead, watchReads } from "./testing/nodes.ts";
 
 /** Creates tasks with ten priorities, a third of them running, and records all later reads. */
 async function setUpWithTasks(test: TestContext, count: number) {

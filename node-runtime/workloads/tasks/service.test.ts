@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { toJsonText } from "../../common/json-text.ts";
-import { createNode, openTestStore, recount } from "./testing/nodes.ts";
+import { createNode, recount } from "./testing/nodes.ts";
 
 describe("submitting", () => {
   it("returns the same task for the same idempotency key, even to concurrent callers", async (test) => {

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
 import { dueKey, type LocatedTask } from "./layout.ts";
 import type { Ledger } from "./ledger.ts";
-import { indexKeys, createNode, openTestStore, recount } from "./testing/nodes.ts";
+import { indexKeys, createNode, recount } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 

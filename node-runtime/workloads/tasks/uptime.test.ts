@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { NoQuorumError } from "../../store/errors.ts";
 import { DeferredStore } from "../../store/deferred-store.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import type { SubmissionBody } from "./submission.ts";
-import { createNode, openTestStore } from "./testing/nodes.ts";
+import { createNode } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 const timeout = 30_000;

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { openTestStore } from "../../store/testing/test-store.ts";
 import { queuePrefix, typeQueuePrefix } from "./layout.ts";
-import { createNode, openTestStore, watchReads } from "./testing/nodes.ts";
+import { createNode, watchReads } from "./testing/nodes.ts";
 
 /** Sets up a node without its watch, so that it learns of tasks only when the test wakes it. */
 async function setUp(test: TestContext) {

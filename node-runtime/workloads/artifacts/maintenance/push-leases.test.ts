@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test, type TestContext } from "node:test";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { base, startClockedNode } from "../../../../test/artifacts/clocked-node.ts";
 import { indexType, manifestType } from "../../../../test/artifacts/support.ts";
-import { temporaryFolder } from "../../../../test/support/temporary.ts";
-import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import type { ArtifactContext } from "../context.ts";
 import { RepositoryLocks } from "../transactions.ts";
 import { PushLeases } from "./push-leases.ts";
@@ -83,12 +82,7 @@ test("a manifest whose body arrives slowly keeps its blobs", async (t) => {
 });
 
 test("other members honor a lease until its node restarts or stops renewing it", async (t) => {
-  const folder = temporaryFolder();
-  const rawStore = await openEmbeddedStore({ directory: folder.path });
-  t.after(async () => {
-    await rawStore.close();
-    folder[Symbol.dispose]();
-  });
+  const rawStore = await openTestStore(t);
   let minutes = 0;
   const startNode = (nodeId: string) =>
     new PushLeases({ rawStore, nodeId, now: () => minutes * 60_000 } as unknown as ArtifactContext);

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { backendsPrefix, createAnnouncer, parseAnnouncement } from "./announcer.ts";
-import { announcedBackend, modelCopy, openTestStore } from "./testing/fixtures.ts";
+import { announcedBackend, modelCopy } from "./testing/fixtures.ts";
 
 test("stores a backend in the format of all releases, defers new expiry times, and deletes a removed backend", async (t) => {
   const store = await openTestStore(t);

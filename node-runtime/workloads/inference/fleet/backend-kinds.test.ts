@@ -1,10 +1,11 @@
 /** Tests the health checks and announcements of OpenAI-compatible backends, and of backends with a key or a filter. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { json, startStubBackend } from "../testing/gateway.ts";
 import { backendsPrefix, parseAnnouncement } from "./announcer.ts";
 import type { FetchJson } from "./health-checks.ts";
-import { createFleet, openTestStore, runner, startStubOllama, testSettings, waitForFleet } from "./testing/fixtures.ts";
+import { createFleet, runner, startStubOllama, testSettings, waitForFleet } from "./testing/fixtures.ts";
 
 /** Like llama.cpp's server, it lists its models without a key. */
 async function startServer(t: TestContext) {

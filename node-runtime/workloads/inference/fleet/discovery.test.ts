@@ -3,12 +3,12 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import fastify from "fastify";
 import { request } from "undici";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import type { Store } from "../../../store/store.ts";
 import { ModelDiscovery } from "./discovery.ts";
 import {
   createFleet,
   liveBackend,
-  openTestStore,
   startStubOllama,
   type StubOllama,
   tagEntry,

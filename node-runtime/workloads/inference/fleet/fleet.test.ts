@@ -1,18 +1,11 @@
 /** Tests the fleet with one store and several nodes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { StoreUnavailableError } from "../../../store/errors.ts";
 import type { Store } from "../../../store/store.ts";
 import { backendsPrefix } from "./announcer.ts";
-import {
-  createFleet,
-  openTestStore,
-  runner,
-  startStubOllama,
-  tagEntry,
-  testSettings,
-  waitForFleet,
-} from "./testing/fixtures.ts";
+import { createFleet, runner, startStubOllama, tagEntry, testSettings, waitForFleet } from "./testing/fixtures.ts";
 
 const succeeded = { kind: "succeeded", firstTokenMilliseconds: 5 } as const;
 const unreachable = { kind: "unreachable" } as const;

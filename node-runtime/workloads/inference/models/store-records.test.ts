@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { pino } from "pino";
-import { openTestStore } from "../../tasks/testing/nodes.ts";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { reservedBytes, DiskSpaceTracker } from "./disk-space.ts";
 import { fakeBackend, fakeCopy } from "./testing/fake-fleet.ts";
 import { ChangeLocks } from "./change-locks.ts";

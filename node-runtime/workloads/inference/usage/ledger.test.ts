@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { Quotas } from "../../../http/access/quotas.ts";
 import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import { StoreUnavailableError } from "../../../store/errors.ts";
 import type { Store } from "../../../store/store.ts";
-import { openTestStore } from "../fleet/testing/fixtures.ts";
 import { retentionDays, UsageLedger } from "./ledger.ts";
 
 const noon = Date.parse("2026-03-10T12:00:00Z");

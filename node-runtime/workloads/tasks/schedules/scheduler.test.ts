@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import type { TasksWorkload } from "../index.ts";
 import { assertRejected, call, openApp, start } from "../testing/app.ts";
-import { createNode, openTestStore } from "../testing/nodes.ts";
+import { createNode } from "../testing/nodes.ts";
 
 const url = "/api/schedules/report/hourly";
 const hour = 3_600_000;

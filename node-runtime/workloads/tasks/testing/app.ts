@@ -4,10 +4,11 @@ import type { TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import * as z from "zod";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { acceptJson } from "../../../http/json-body.ts";
 import { taskResponse } from "../route-common.ts";
-import { createNode, openTestStore } from "./nodes.ts";
+import { createNode } from "./nodes.ts";
 
 export const start = Date.parse("2026-01-01T00:00:00Z");
 

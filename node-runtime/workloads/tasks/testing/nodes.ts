@@ -1,12 +1,7 @@
 /** Test helpers: a real embedded store, the workloads of several nodes on it, and a manual clock. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import type { TestContext } from "node:test";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { pino } from "pino";
 import { Metrics } from "../../../metrics/metrics.ts";
-import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { DeferredStore } from "../../../store/deferred-store.ts";
 import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
 import type { ClusterNode } from "../../workload.ts";
@@ -24,17 +19,6 @@ function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", netw
   const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, network });
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
   return read.value;
-}
-
-/** An empty store, removed after the test. */
-export async function openTestStore(test: TestContext): Promise<Store> {
-  const directory = await mkdtemp(join(tmpdir(), "quorumkit-tasks-"));
-  const store = await openEmbeddedStore({ directory });
-  test.after(async () => {
-    await store.close();
-    await rm(directory, { recursive: true, force: true });
-  });
-  return store;
 }
 
 /** Creates a node on a store without starting its background work. A test sweeps manually or starts it. */

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { openTestStore } from "../../../store/testing/test-store.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { TasksWorkload } from "../index.ts";
 import type { LocatedTask } from "../layout.ts";
 import { assertRejected, call, openApp } from "../testing/app.ts";
-import { createNode, openTestStore, recount } from "../testing/nodes.ts";
+import { createNode, recount } from "../testing/nodes.ts";
 import type { TypePolicy } from "./type-policies.ts";
 
 async function setUp(test: TestContext, policy: TypePolicy, tasks: number) {

@@ -1,17 +1,12 @@
 /** Fixtures: model servers that only handle health checks, a store, and fleets that use it. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { pino } from "pino";
 import { Metrics } from "../../../../metrics/metrics.ts";
-import { openEmbeddedStore } from "../../../../store/embedded/embedded-store.ts";
-import type { Store } from "../../../../store/store.ts";
 import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import type { AnnouncedBackend, ModelCopy, Runner } from "../../types.ts";
 import { BackendClient } from "../../proxy/backend-client.ts";
@@ -37,17 +32,6 @@ function testConfig(inference: Record<string, unknown> = {}, faultTolerance: Rec
   const read = readNodeConfig(spec);
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
   return read.value;
-}
-
-/** Opens an empty store that is removed after the test. */
-export async function openTestStore(test: TestContext): Promise<Store> {
-  const directory = await mkdtemp(join(tmpdir(), "quorumkit-inference-"));
-  const store = await openEmbeddedStore({ directory });
-  test.after(async () => {
-    await store.close();
-    await rm(directory, { recursive: true, force: true });
-  });
-  return store;
 }
 
 export function modelCopy(name: string, loaded = false): ModelCopy {
