@@ -7,9 +7,13 @@ import re
 import requests
 import schemathesis
 from schemathesis import Case, HookContext, Response
+from schemathesis.core.failures import Failure
+from schemathesis.openapi.checks import EnsureResourceAvailability
 
 # Without the opposite request, the operations that are tested later would only respond with 503.
 OPPOSITES: dict[str, str] = {"/maintenance/enable": "/maintenance/disable", "/drain": "/undrain"}
+
+purged_task_ids: set[str] = set()
 
 schemathesis.serializer.alias("application/x-ndjson", "application/octet-stream")
 
@@ -57,8 +61,16 @@ def after_call(_context: HookContext, case: Case, response: Response) -> None:
         return
     with open("responses.jsonl", "a", encoding="utf-8") as file:
         print(json.dumps({"operation": case.operation.label, "status": response.status_code}), file=file)
+    if case.path.endswith("/tasks/{id}/purge") and response.status_code < 300:
+        purged_task_ids.add(case.path_parameters["id"])
     for suffix, opposite in OPPOSITES.items():
         if response.status_code == 200 and case.path.endswith(suffix):
             url = response.request.url.split("?")[0].removesuffix(suffix) + opposite
             headers = {"Authorization": f"Bearer {os.environ['ADMIN_TOKEN']}"}
             requests.post(url, headers=headers, timeout=60).raise_for_status()
+
+
+@schemathesis.hook
+def filter_failure(_context: HookContext, failure: Failure, case: Case, _response: Response) -> bool:
+    """The check knows only DELETE as a way to remove a resource, but a task is purged with POST."""
+    return not (isinstance(failure, EnsureResourceAvailability) and case.path_parameters.get("id") in purged_task_ids)
