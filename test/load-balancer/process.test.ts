@@ -122,16 +122,24 @@ test("rejects a config that passes `nginx -t` but fails to load, and keeps updat
   );
 });
 
-test("confirms the reload of a config that sends nginx's error log to a file", async (t) => {
-  const { balanced } = await start(t);
+test("reports the results of reloads if the config sends nginx's error log to a file", async (t) => {
+  const { balanced, backends } = await start(t);
   const path = join(balanced.directory, "nginx.conf");
+  const listResults = async () =>
+    (await balanced.records()).map(({ msg }) => String(msg)).filter((msg) => msg.startsWith("config reload"));
+  const reload = async (config: string): Promise<string> => {
+    const earlier = await listResults();
+    await writeFile(path, config);
+    balanced.process.kill("SIGHUP");
+    return until("the reload ends", 60_000, async () => (await listResults())[earlier.length]);
+  };
   const text = await readFile(path, "utf8");
   const edited = text.replace(/^error_log stderr/m, "error_log error.log");
   assert.notEqual(edited, text);
-  await writeFile(path, edited);
-  balanced.process.kill("SIGHUP");
-  const record = await waitForLog(balanced, ({ msg }) => String(msg).startsWith("config reload"));
-  assert.equal(record["msg"], "config reloaded");
+  assert.equal(await reload(edited), "config reloaded");
+  // A reload also counts as done if nginx closes its standard error. Only a failed load shows that the balancer still reads it.
+  const withUsedPort = edited.replace("http {", `http { server { listen 127.0.0.1:${backends[0]?.port}; }`);
+  assert.equal(await reload(withUsedPort), "config reload rejected; keeping the previous config");
 });
 
 test("SIGHUP applies a config with fewer nodes", async (t) => {
