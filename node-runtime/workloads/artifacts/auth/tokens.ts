@@ -59,8 +59,11 @@ export class Tokens {
    * @throws StoreError
    */
   async start(): Promise<void> {
-    await this.refreshKey().catch((error: unknown) => {
-      if (!(error instanceof StoreFullError || error instanceof ApiProblem)) throw error;
+    await this.refreshKey().catch(async (error: unknown) => {
+      if (error instanceof StoreFullError || error instanceof ApiProblem) return;
+      // etcd's NOSPACE alarm may last until a rolling update has raised the quota, and that update waits for this node.
+      const { healthy, lastError } = await this.#deps.rawStore.status();
+      if (healthy || lastError?.code !== "no_space") throw error;
     });
   }
 
