@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { version as releaseVersion } from "@quorumkit/schema/internal/version.ts";
 import { run } from "../support/command.ts";
-import { sample } from "../support/matrix.ts";
 import { createConsumerProject, createRepository, packKit, type ConsumerProject } from "../support/packed-kit.ts";
 import { freePorts } from "../support/ports.ts";
 import { root } from "../support/toolchain.ts";
@@ -143,7 +142,8 @@ for (const [version, source, format] of [
   });
 }
 
-for (const version of sample(["10", "12"], 1)) {
+// Not sampled, because these versions resolve the folders inside a package differently.
+for (const version of ["10", "12"]) {
   test(`from a git URL by pnpm ${version}`, async (t) => {
     const project = await createConsumerProject({
       ...esm,
