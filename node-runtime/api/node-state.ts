@@ -1,9 +1,13 @@
 /** The node's lifecycle state, which the probes and the request hooks read. */
+import type { DataReport } from "@quorumkit/schema/internal/node-api/node.ts";
 
 /** `starting` -> `ready` -> `draining` -> `stopped`; `removed` once the node is no longer a cluster member. */
 type Phase = "starting" | "ready" | "removed" | "draining" | "stopped";
 
 export class NodeState {
+  /** The latest finding of the data guard. */
+  data: DataReport | undefined;
+
   #phase: Phase = "starting";
   #step = "config";
   #waiting: readonly string[] = [];

@@ -77,6 +77,7 @@ export function probeRoutes(app: App, deps: AppDeps): void {
           handing_over: [...deps.keys.pendingRotations, ...pending],
           backup_password_id: passwordId,
           redundancy: toRedundancyReport(redundancy),
+          data: state.data,
           ...getLeadership(deps),
           config: {
             checksum,

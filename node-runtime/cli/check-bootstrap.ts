@@ -44,5 +44,5 @@ async function checkEmptyLocation(config: NodeConfig): Promise<string> {
     location,
     `contains the backups of an earlier cluster (newest: ${newest})`,
   );
-  throw new CommandError(`the cluster starts empty. ${message}`, exitCode.failure, { code });
+  throw new CommandError(message, exitCode.failure, { code });
 }

@@ -10,7 +10,7 @@ import { createApiCircuitBreakers, openPeerClient } from "../cluster/peer-auth/p
 import { PeerSigner } from "../cluster/peer-auth/signer.ts";
 import { EventLoopMonitor } from "../common/event-loop.ts";
 import { LiveConfig } from "../config/live-config.ts";
-import { type ConfigFiles, loadConfig, type LoadedConfig } from "../config/load.ts";
+import { type ConfigFiles, loadConfig, type LoadedConfig, toFileList } from "../config/load.ts";
 import { ConfigError, createFileProblem } from "../config/problems.ts";
 import { createGuard } from "../http/access/guard.ts";
 import { Quotas } from "../http/access/quotas.ts";
@@ -23,6 +23,7 @@ import { DeferredStore } from "../store/deferred-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { NodeTracing } from "../tracing/node-tracing.ts";
 import type { RunningApi } from "./api.ts";
+import { DataGuard } from "./data-guard.ts";
 import type { Engine } from "./engine/engine.ts";
 import { createLogger } from "./logger.ts";
 import { version } from "./version.ts";
@@ -84,6 +85,7 @@ export async function createCore(loaded: LoadedConfig, options: StartOptions) {
   const certificates = new CertificateSet(log, now);
   const cluster = engineOfNode(config) === "etcd" ? new ClusterHandle() : undefined;
   const started: StartedComponents = {};
+  const state = new NodeState();
   return {
     options,
     nodeId,
@@ -96,7 +98,8 @@ export async function createCore(loaded: LoadedConfig, options: StartOptions) {
     meter: new RequestMeter(metrics),
     healing: new HealingMeter(metrics),
     loop: new EventLoopMonitor(),
-    state: new NodeState(),
+    state,
+    dataGuard: new DataGuard({ config: live, configFiles: toFileList(options.configFile ?? []), state, log }),
     stop: options.stop ?? new AbortController().signal,
     drain: new AbortController(),
     started,

@@ -43,11 +43,22 @@ function restorePhase(node: NodeComponents): StartPhase {
     startLimitMilliseconds: Number.POSITIVE_INFINITY,
     stopLimitMilliseconds: 0,
     start: async () => {
-      const config = node.config.current;
       await prepareDataDirectory(node);
+      await node.dataGuard.waitUntilAllowed(node.stop);
+      const config = node.config.current;
       if (config.restore === undefined || engineOfNode(config) === "etcd") return;
       if ((await findData(getDataPaths(config))).length === 0) await restoreAtStart(node, config.restore);
     },
+    stop: () => Promise.resolve(),
+  };
+}
+
+function identityPhase({ dataGuard }: NodeComponents): StartPhase {
+  return {
+    name: "identity",
+    startLimitMilliseconds: 30_000,
+    stopLimitMilliseconds: 0,
+    start: () => dataGuard.mark(),
     stop: () => Promise.resolve(),
   };
 }
@@ -104,6 +115,7 @@ export function createPhases(node: NodeComponents): StartPhase[] {
     p2pPhase(node.p2p),
     restorePhase(node),
     storePhase(node),
+    identityPhase(node),
     faultTolerancePhase(node.faultTolerance),
     backupsPhase(node),
     recoveryPhase(node.recovery),

@@ -23,6 +23,15 @@ export const readyResponse = z.object({
       "Credential rotations in progress, and what each is waiting for. The old credentials are accepted until they finish",
     ),
   redundancy: redundancyResponse,
+  data: z
+    .object({
+      status: z.enum(["present", "missing", "foreign"]),
+      identity: z.string().optional().describe("Whose data the data directory holds. Absent until it is marked"),
+    })
+    .optional()
+    .describe(
+      "Whether the member has the data that Pulumi has recorded for it. Absent if there is no record, and while a new cluster starts",
+    ),
   backup_password_id: z
     .string()
     .optional()
@@ -40,6 +49,8 @@ export const readyResponse = z.object({
   started_at: z.iso.datetime(),
   version: z.string(),
 });
+
+export type DataReport = NonNullable<z.output<typeof readyResponse>["data"]>;
 
 export const healthResponse = z.object({
   status: z.enum(["healthy", "degraded", "unhealthy"]),

@@ -2,6 +2,7 @@
 import { readdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
+import { markerFile } from "@quorumkit/schema/internal/identity.ts";
 import { formationPath, memberPath } from "../../cluster/formation/records.ts";
 import { ignoreMissing } from "../../common/files.ts";
 import { importDirectory } from "../../store/offloaded-store.ts";
@@ -33,7 +34,7 @@ export function getDataPaths(config: Pick<NodeConfig, "storage" | "recovery">): 
 export const workPrefix = "restoring-";
 
 /** Names in the data directory that hold state. */
-export const stateNames = ["store", "etcd", importDirectory, "formation.json", "member.json"] as const;
+export const stateNames = ["store", "etcd", importDirectory, "formation.json", "member.json", markerFile] as const;
 /** Name of etcd's entry in the WAL directory. */
 export const walName = "etcd";
 

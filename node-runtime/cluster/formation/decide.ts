@@ -68,9 +68,11 @@ interface StartInputs {
   responses: readonly PeerResponse[];
   /** Whether `restore` is set. If so, an empty cluster is never bootstrapped. */
   restores?: boolean;
+  /** Why a node without data may only join: its cluster has had data. */
+  refusal?: string | undefined;
 }
 
-export function decideStart({ own, view, responses, restores = false }: StartInputs): StartDecision {
+export function decideStart({ own, view, responses, restores = false, refusal }: StartInputs): StartDecision {
   const differences = own.kind === "fresh" ? [] : describeIdentityDifferences(getIdentityRecord(own), view);
   if (differences.length > 0) return { kind: "foreign", differences };
   switch (own.kind) {
@@ -89,7 +91,7 @@ export function decideStart({ own, view, responses, restores = false }: StartInp
     case "joining":
       return decideJoinOnly(view, responses, "it was added to a cluster that it cannot reach");
     case "fresh":
-      return decideFresh(view, responses, restores);
+      return decideFresh(view, responses, restores, refusal);
     case "prepared":
       if (restores && findRunningPeers(view, responses).length === 0)
         return { kind: "wait", reasons: [preparedReason] };
@@ -111,10 +113,20 @@ const preparedReason =
   "restore is set, but this node has already agreed to bootstrap an empty cluster; remove formation.json from " +
   "storage.data_dir on every member and restart them";
 
-function decideFresh(view: FormationView, responses: readonly PeerResponse[], restores: boolean): StartDecision {
+function decideFresh(
+  view: FormationView,
+  responses: readonly PeerResponse[],
+  restores: boolean,
+  refusal: string | undefined,
+): StartDecision {
   const running = findRunningPeers(view, responses);
   if (view.joinAddress !== undefined || running.length > 0) {
     return createJoinDecision(view, running, isKnownByMajority(view, running));
+  }
+  if (refusal !== undefined) {
+    // The data is missing only if no other member may have it.
+    const reasons = responses.flatMap((response) => getWaitReasons(view, response, ["fresh", "founding"], undefined));
+    return { kind: "wait", reasons: reasons.length > 0 ? reasons : [refusal] };
   }
   return restores ? decideRestore(view, responses) : decidePrepare(view, responses);
 }

@@ -1,7 +1,10 @@
 /** Determines how to start etcd, waiting for the peers as long as necessary. */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff, halfJitterGenerator } from "cockatiel";
 import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
+import { markerFile } from "@quorumkit/schema/internal/identity.ts";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
@@ -39,6 +42,8 @@ interface FormClusterOptions {
   signal: AbortSignal;
   /** Called whenever the reasons for waiting change, with one sentence each. An empty list means that the wait is over. */
   onWaiting: (reasons: readonly string[]) => void;
+  /** Returns why the node may only join, if it must neither bootstrap nor restore a cluster. Called in every round. */
+  checkBootstrap?: () => Promise<string | undefined>;
   /** Fills the empty data directory from a backup, as a single-member cluster. Changes nothing if it rejects. */
   restore?: (option: NonNullable<NodeConfig["restore"]>) => Promise<void>;
   /** Called before a join request, which modifies the target cluster. Rejects if etcd would not be able to start. */
@@ -104,6 +109,7 @@ class FormationRounds {
     signal.throwIfAborted();
     const { storage, restore } = config();
     const own = await readLocalData(storage);
+    const refusal = await this.#options.checkBootstrap?.();
     const view = getFormationView(config());
     this.#wake = new AbortController();
     const responses = needsPeerResponses(own) && peers !== undefined ? await queryPeers(peers, view, { signal }) : [];
@@ -113,6 +119,7 @@ class FormationRounds {
       view,
       responses: fillMissingResponses(view, responses),
       restores: restore !== undefined,
+      refusal,
     });
     switch (decision.kind) {
       case "foreign":
@@ -289,6 +296,8 @@ export async function markRemoved(dataDirectory: string, formation: Formation, n
     const origin = start.state === "new" ? "founded" : "joined";
     await writeMember(dataDirectory, { cluster, nodeId, system, ...ids, origin, at, removedAt });
   }
+  // The node may be added again after the cluster has got a new identity.
+  await rm(join(dataDirectory, markerFile), { force: true });
   formation.markRemoved();
 }
 

@@ -74,10 +74,13 @@ async function startOnce(
     version: deps.identity.version,
     signal: stop,
     onWaiting,
+    checkBootstrap: () => node.dataGuard.check(),
     restore: (option) => restoreAtStart(node, option),
     beforeJoin: () => requireStartable(buildPlan(node, { initialCluster: [], state: "existing" }), log),
     now,
   });
+  // A member that was missing its data has been admitted by now, and receives a copy.
+  if (deps.state.data?.status === "missing") deps.state.data = undefined;
   const etcd = await startManagedEtcd({ plan: buildPlan(node, start), log, signal: stop });
   etcd.subscribe(({ phase, serving, reason, routine = false }) => {
     if (serving) deps.state.engineFailed(undefined);
