@@ -48,6 +48,10 @@ export interface ClusterArgs {
 export interface TargetArgs {
   /** Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, a cluster on Kubernetes, or a cluster on Linux hosts with systemd. Default: "single-node". Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   kind?: "single-node" | "local-cluster" | "compose" | "kubernetes" | "hosts";
+  /** Gives up data that is missing, so that the cluster starts with what it finds: empty, with other data, or from a leftover restore. Set it to the ID that the refusal names. It works once, because the data then gets a new ID. Apply mode: hot. */
+  acceptDataLoss?: string;
+  /** Adopts a cluster that a different Pulumi state has deployed, and replaces its generated CA, tokens, API keys and backup password. Set it to the ID that the refusal names. It works once. Apply mode: hot. */
+  takeOver?: string;
   singleNode?: TargetSingleNodeArgs;
   localCluster?: TargetLocalClusterArgs;
   compose?: TargetComposeArgs;

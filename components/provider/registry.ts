@@ -1,6 +1,5 @@
 /** The provider's resource handlers, by type token. */
 import { bootstrapCheck } from "./backup/bootstrap-check.ts";
-import { inspectMembers } from "./backup/member-storage.ts";
 import { readBackups } from "./backup/read-backups.ts";
 import { endpointReady } from "./cloud/endpoint-ready.ts";
 import { fixedOptions } from "./cloud/fixed-options.ts";
@@ -14,6 +13,8 @@ import { dockerHost } from "./docker/docker-host.ts";
 import { engine } from "./docker/engine.ts";
 import { containers as reloader, serviceFiles } from "./docker/service-files.ts";
 import { containers, serviceReady } from "./docker/service-ready.ts";
+import { clusterIdentity, identityConfirmation } from "./identity/handlers.ts";
+import { openMembers } from "./identity/members.ts";
 import { imagePreflight, pushedImages } from "./images/pushed-images.ts";
 import { connectKubernetes } from "./kubernetes/connection.ts";
 import { driftRepair } from "./kubernetes/drift-repair.ts";
@@ -58,7 +59,9 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:images:ImagePreflight", imagePreflight(loadImageTools)],
   ["quorumkit:security:RandomToken", randomToken],
   ["quorumkit:security:ClusterCertificates", clusterCertificates(Date.now)],
-  ["quorumkit:backup:BootstrapCheck", bootstrapCheck({ inspectMembers, readBackups })],
+  ["quorumkit:backup:BootstrapCheck", bootstrapCheck({ openMembers, readBackups })],
+  ["quorumkit:cluster:ClusterIdentity", clusterIdentity(openMembers)],
+  ["quorumkit:cluster:IdentityConfirmation", identityConfirmation(openMembers)],
   ["quorumkit:cloud:EndpointReady", endpointReady()],
   ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],

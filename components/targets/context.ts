@@ -1,12 +1,12 @@
 /** What the components of all targets have in common. */
 import type * as pulumi from "@pulumi/pulumi";
-import type { BackupsParent } from "../resources/bootstrap-check.ts";
 import type { Parent } from "../resources/children.ts";
+import type { GuardedParent } from "../resources/data-guard.ts";
 import type { RandomToken } from "../resources/host/keys.ts";
 
 /** What a component creates its children from. */
 export interface TargetContext<ChildName extends string, Plan>
-  extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
+  extends Parent<ChildName>, Pick<GuardedParent, "usesBackups"> {
   /** The plan, if all args are plain. */
   known: Plan | undefined;
   plan: pulumi.Output<Plan>;

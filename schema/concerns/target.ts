@@ -1,6 +1,7 @@
 /** Options for the deployment targets. None of them is part of a node config. */
 import * as z from "zod";
 import { host, imageName } from "../kit/address.ts";
+import { matching } from "../kit/matching.ts";
 import { option, section, targetKinds } from "../kit/option.ts";
 import { cidr, port } from "../kit/string-formats.ts";
 import { hosts } from "./hosts.ts";
@@ -130,6 +131,18 @@ export const target = section(
         "Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, a cluster on Kubernetes, or a cluster on Linux hosts with systemd.",
       apply: "migrate",
       decides: targetKinds,
+    }),
+    acceptDataLoss: option(matching(/^data-[0-9a-z]+$/, "the data ID that the refusal names").optional(), {
+      description:
+        "Gives up data that is missing, so that the cluster starts with what it finds: empty, with other data, or from a leftover restore. Set it to the ID that the refusal names. It works once, because the data then gets a new ID.",
+      apply: "hot",
+      example: "data-9f2c41d07a3b",
+    }),
+    takeOver: option(matching(/^owner-[0-9a-f]+$/, "the owner ID that the refusal names").optional(), {
+      description:
+        "Adopts a cluster that a different Pulumi state has deployed, and replaces its generated CA, tokens, API keys and backup password. Set it to the ID that the refusal names. It works once.",
+      apply: "hot",
+      example: "owner-5be0c7a1d342",
     }),
     singleNode: singleNode.prefault({}),
     localCluster: localCluster.prefault({}),

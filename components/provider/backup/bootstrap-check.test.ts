@@ -1,26 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backupConflict } from "@quorumkit/schema";
+import type { MemberFacts } from "../identity/members.ts";
+import type { ReadyResponse } from "../node/ready.ts";
 import { bootstrapCheck } from "./bootstrap-check.ts";
-import type { MembersState } from "./member-storage.ts";
 import type { BackupsFinding } from "./read-backups.ts";
 
 const plain = { config: { backup: { enabled: true } }, randomPassword: true, members: {} };
 const restoring = { ...plain, config: { ...plain.config, restore: { from: "s3://backups/orders" } } };
-const empty: MembersState = { hasData: false, reasons: [] };
-const running: MembersState = { hasData: true, reasons: [] };
+const empty: MemberFacts = { id: "orders-1", data: "none" };
+const running: MemberFacts = { id: "orders-1", data: "some" };
 const rejected: BackupsFinding = { kind: "refused", code: "backup-wrong-key", message: "wrong password" };
 
 /** Returns the failures and log lines of a check. */
 async function check(
-  members: MembersState | Error,
+  member: MemberFacts | Error,
   finding: BackupsFinding,
   news: object,
   olds?: object,
 ): Promise<string[]> {
   const lines: string[] = [];
+  const inspect = () => (member instanceof Error ? Promise.reject(member) : Promise.resolve([member]));
   const handler = bootstrapCheck({
-    inspectMembers: () => (members instanceof Error ? Promise.reject(members) : Promise.resolve(members)),
+    openMembers: () => ({ inspect, locations: [], records: [] }),
     readBackups: () => Promise.resolve(finding),
   });
   const log = (severity: string, message: string) => Promise.resolve(void lines.push(`${severity}: ${message}`));
@@ -37,6 +39,12 @@ test("reports the backup that a new cluster will restore, or fails with the caus
   assert.deepEqual(await check(empty, rejected, restoring), ["error: restore would fail: wrong password"]);
 });
 
+test("rejects an empty cluster whose backups know of data, unless another region may have it", async () => {
+  const conflict: BackupsFinding = { kind: "refused", code: "backup-other-timeline", message: "restore them" };
+  assert.match((await check(empty, conflict, plain)).join(), /^error: no member has data, .* back\. .*restore them$/);
+  assert.deepEqual(await check(empty, conflict, { ...plain, members: { elsewhere: true } }), ["warning: restore them"]);
+});
+
 test("only warns if the backups cannot be read from this host", async () => {
   const [line = ""] = await check(empty, rejected, { ...restoring, unreachable: "/mnt is not on this host" });
   assert.match(line, /^warning: the backups could not be checked from this host: \/mnt is not on this host/);
@@ -48,7 +56,7 @@ test("does not fail because of restore if the cluster has data", async () => {
 });
 
 test("warns about a running cluster's backup conflict, and rejects adding restore to it", async () => {
-  const blocked = { hasData: true, reasons: [backupConflict] };
+  const blocked = { ...running, response: { ready: true, reasons: [backupConflict] } as ReadyResponse };
   assert.match((await check(blocked, rejected, plain, plain)).join(), /^warning: backups are stopped/);
   assert.match(
     (await check(blocked, rejected, restoring, plain)).join(),

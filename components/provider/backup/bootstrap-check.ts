@@ -7,13 +7,13 @@ import { bootstrapCheckInputs } from "../../resources/host/inputs/backup.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
 import { readInputs } from "../core/inputs.ts";
 import { createHandler } from "../core/create-handler.ts";
-import type { MembersState, MemberStorage } from "./member-storage.ts";
+import type { OpenMembers } from "../identity/members.ts";
 import type { BackupsFinding, BackupsQuery } from "./read-backups.ts";
 
 type Inputs = z.output<typeof bootstrapCheckInputs>;
 
 export interface BootstrapCheckDeps {
-  inspectMembers: (storage: MemberStorage, signal: AbortSignal) => Promise<MembersState>;
+  openMembers: OpenMembers;
   readBackups: (query: BackupsQuery, signal: AbortSignal) => Promise<BackupsFinding>;
 }
 
@@ -45,19 +45,22 @@ async function check(
   const restores = config["restore"] !== undefined;
   const before = olds === undefined ? undefined : getConfig(readInputs(bootstrapCheckInputs, olds))["restore"];
   // A warning is enough, because the node repeats the check when it starts.
-  const members = await deps.inspectMembers(inputs.members, signal).catch(async (error: unknown) => {
-    await log(
-      "warning",
-      `the backups were not checked, because the members' storage cannot be inspected: ${(error as Error).message}`,
-    );
-    return undefined;
-  });
-  if (members?.reasons.includes(backupConflict) === true) {
+  const members = await deps
+    .openMembers(inputs.members, signal)
+    .inspect()
+    .catch(async (error: unknown) => {
+      await log(
+        "warning",
+        `the backups were not checked, because the members' storage cannot be inspected: ${(error as Error).message}`,
+      );
+      return undefined;
+    });
+  if (members?.some(({ response }) => response?.ready === true && response.reasons.includes(backupConflict)) === true) {
     if (restores && before === undefined) return [{ property: "config", reason: alreadyRunning }];
     await log("warning", `${backupConflict}. Run quorumkit-node backups for details`);
     return [];
   }
-  const isNew = members?.hasData === false;
+  const isNew = members?.every(({ data }) => data === "none") === true;
   if (!isNew && (!restores || canonicalJson(before ?? null) === canonicalJson(config["restore"]))) return [];
 
   const finding = await findBackups(deps, context, inputs);
@@ -79,6 +82,9 @@ async function check(
     );
   } else if (restores) {
     return [{ property: "config", reason: `restore would fail: ${finding.message}` }];
+  } else if (finding.code === "backup-other-timeline" && !inputs.members.elsewhere) {
+    const reason = `no member has data, but the backups show that this cluster had some. If its disks or volumes still exist, bring them back. Otherwise: ${finding.message}`;
+    return [{ property: "", reason }];
   } else {
     await log("warning", finding.message);
   }

@@ -34,6 +34,8 @@ export interface Context {
   signal: AbortSignal;
   /** Whether the engine has shown in this run that the resource is in the state. A replacement is checked like a new resource. */
   recorded?: boolean;
+  /** Random bytes for `completeInputs`. An update that follows a saved plan gets those of its preview. */
+  randomSeed?: Uint8Array;
   /** Names of inputs that are still unknown. Only `check` and `completeInputs` can receive any. */
   unknowns?: ReadonlySet<string>;
 }

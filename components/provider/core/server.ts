@@ -125,7 +125,7 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       const redact = before === undefined ? (message: string) => message : createSecretRedactor(old, news);
       if (before !== undefined) recorded.add(request.getUrn());
       const { handler, context: common } = resolve(request.getUrn(), redact);
-      const context = { ...common, unknowns: news.unknowns };
+      const context = { ...common, unknowns: news.unknowns, randomSeed: request.getRandomseed_asU8() };
       const response = new providerMessages.CheckResponse();
       const failures = (await handler.check?.(context, before, known)) ?? [];
       const computed = failures.length === 0 ? ((await handler.completeInputs?.(context, before, known)) ?? {}) : {};

@@ -16,6 +16,7 @@ import {
 } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
 import { forceHint, getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
+import { waitsForData } from "../node/ready.ts";
 import {
   describeWaiting,
   type RemoteMembers,
@@ -148,7 +149,9 @@ export class MembersMonitor {
         if (problem !== undefined && listFailedRestores([memberStatus]).length > 0) problem.recovery = "unlikely";
         const text = problem === undefined ? undefined : await this.#explain(memberStatus, problem, signal);
         const isStale =
-          memberStatus.response?.checksum !== memberStatus.node.checksum || withOldPassword.includes(memberStatus);
+          memberStatus.response?.checksum !== memberStatus.node.checksum ||
+          withOldPassword.includes(memberStatus) ||
+          waitsForData(memberStatus.response);
         if (syncConfig && isStale && pod !== undefined && isUpToDate(pod, desired))
           await this.#triggerConfigSync(memberStatus, history, signal);
         return { id: memberStatus.node.id, problem, text, unrecoverable: this.#isUnrecoverable(history, problem) };
@@ -371,9 +374,11 @@ export class MembersMonitor {
   async #triggerConfigSync(memberStatus: MemberStatus, history: PodHistory, signal: AbortSignal): Promise<void> {
     const { kubernetes, namespace, timings } = this.#options;
     const { node, response } = memberStatus;
-    // A member whose restore has failed waits for a corrected config.
+    // A member whose restore has failed waits for a corrected config, and one without its data for a permit.
     const reloads =
-      isReady(memberStatus) || response?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
+      isReady(memberStatus) ||
+      waitsForData(response) ||
+      response?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
     if (!reloads || Date.now() - history.configSyncedAt < timings.configSyncMs) return;
     history.configSyncedAt = Date.now();
     const annotations = { [nudgeAnnotation]: new Date().toISOString() };

@@ -145,7 +145,7 @@ async function rejectDifferentCluster({ urn, kubernetes, inputs, olds }: CheckCo
   const reason =
     `target.kubernetes.context: the context ${kubernetes.context} ${points} to a different Kubernetes cluster than at the last update, and that cluster does not have the data. ` +
     "Fix: set target.kubernetes.context and kubeconfig to the previous Kubernetes cluster. To migrate, deploy a separate stack to the new one and restore a backup. " +
-    `If the previous one is permanently gone and this one replaces it, pulumi up --refresh --replace ${shellQuote(urn)} recreates everything, without the data`;
+    `If the previous one is permanently gone and this one replaces it, pulumi up --refresh --replace ${shellQuote(urn)} recreates everything; also set restore.from, because the data is missing there`;
   return [{ property: "connection", reason }];
 }
 

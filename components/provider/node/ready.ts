@@ -1,5 +1,5 @@
 /** Queries a node's readiness and reloads its config. */
-import { configResponse, readyResponse } from "@quorumkit/schema/internal/node-api/node.ts";
+import { configResponse, type DataReport, readyResponse } from "@quorumkit/schema/internal/node-api/node.ts";
 import { requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
 import {
   createProgressPrinter,
@@ -25,6 +25,8 @@ export interface ReadyResponse {
   /** Set if the node uses the embedded store, and so cannot have other members. Earlier releases do not report it. */
   standalone?: true;
   redundancy?: Redundancy;
+  /** Set if the member has compared its data with the deployment record. */
+  data?: DataReport;
   /** The work that a starting node has done. Earlier releases omit it. */
   progress?: ProgressCounters;
   checksum: string;
@@ -91,6 +93,7 @@ function parseReadyResponse(body: unknown): ReadyResponse | undefined {
     ...(data.backup_password_id !== undefined && { backupPasswordId: data.backup_password_id }),
     ...(data.engine === "embedded" && { standalone: true }),
     ...parseRedundancy(data.redundancy),
+    ...(data.data && { data: data.data }),
     ...(data.progress && { progress: parseProgress(data) }),
     checksum,
     generation,
@@ -106,6 +109,11 @@ export function runsConfig(
   checksum: string,
 ): response is ReadyResponse {
   return response?.nodeId === nodeId && response.checksum === checksum;
+}
+
+/** Whether the member waits because its data is missing or not its cluster's. */
+export function waitsForData(response: Pick<ReadyResponse, "data"> | undefined): boolean {
+  return response?.data !== undefined && response.data.status !== "present";
 }
 
 /** Returns undefined if the expected node is ready. */

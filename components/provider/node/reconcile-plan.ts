@@ -11,6 +11,7 @@ import {
 import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
+import { type ReadyResponse, waitsForData } from "./ready.ts";
 
 /** Longer values are truncated, because a preview has one line per option. */
 const maxValueLength = 120;
@@ -43,7 +44,7 @@ export interface ObservedNode {
   /** The config in its file; undefined if the file is missing or invalid. */
   configOnDisk: NodeConfig | undefined;
   /** Its readiness response; undefined if it does not respond. */
-  response: { checksum: string; ready: boolean; reasons: readonly string[] } | undefined;
+  response: Pick<ReadyResponse, "checksum" | "ready" | "reasons" | "data"> | undefined;
   /** Whether the process was started from the runtime that would be started now. */
   runtime: "current" | "outdated";
   /** Names of the files next to the config (join token, certificates) that differ from the desired contents. */
@@ -90,6 +91,10 @@ export function planReconcile(
   }
   if (observed.response === undefined) {
     return { steps: [...write, "restart"], changes, drift: "the node is running but does not respond" };
+  }
+  // A running unit may not see a disk that was mounted after its start.
+  if (waitsForData(observed.response)) {
+    return { steps: [...write, "restart"], changes, drift: "the node is waiting for its data" };
   }
   if (running === desiredChecksum && observed.runtime === "current") {
     return {

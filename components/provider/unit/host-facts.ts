@@ -4,7 +4,7 @@ import { shellQuote } from "@quorumkit/schema";
 import type * as z from "zod";
 import { getNodeBinary, unitName } from "../../plan/systemd-unit.ts";
 import type { preflightHostSchema } from "../../resources/host/inputs/units.ts";
-import { stateFiles } from "../backup/member-storage.ts";
+import { stateFiles } from "../identity/host-files.ts";
 import { listPrograms } from "./install.ts";
 import { runRemoteOrThrow } from "./ssh.ts";
 

@@ -9,7 +9,7 @@ export type MemberStorage = z.input<typeof memberStorageSchema>;
 type BootstrapCheckArgs = ResourceArgs<typeof bootstrapCheckInputs, "secretConfig" | "password" | "unreachable">;
 
 /**
- * Reads the backups in previews. It reports the backup that `restore` selects, fails if the restore cannot work, and warns
+ * Reads the backups in previews. It reports the backup that `restore` selects, and fails if the restore cannot work, or
  * if an empty cluster finds another timeline at its backup location. It exists only in the state.
  */
 export class BootstrapCheck extends KitResource {

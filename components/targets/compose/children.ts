@@ -1,8 +1,9 @@
 /** Creates the child resources of a ComposeCluster. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { checkBootstrap } from "../../resources/bootstrap-check.ts";
-import { dataDirectory } from "../../resources/containers.ts";
+import { guardData, type IdentityChildren, listMembers } from "../../resources/data-guard.ts";
+import { hostDirectory } from "../../resources/docker/files.ts";
+import { configDirectory, dataDirectory } from "../../resources/containers.ts";
 import { createToken, issueCertificates, joinMembers } from "../../resources/children.ts";
 import {
   createHost,
@@ -17,6 +18,7 @@ import {
   type ServiceChildren,
   type ServiceShape,
 } from "../../resources/docker/index.ts";
+import type { MemberStorage } from "../../resources/host/backup.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import type { ClusterMembers, ClusterPlacement } from "../../resources/host/cluster.ts";
 import { backupPassword, defaultBackupFolder } from "../../plan/backups.ts";
@@ -31,7 +33,7 @@ import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
 import type { OrderedShape } from "./compose-cluster.ts";
 
 /** The resources of a cluster on a Docker host. */
-export interface Children extends CommonChildren, NodesChildren {
+export interface Children extends CommonChildren, IdentityChildren, NodesChildren {
   place: ClusterPlacement;
   host: Host;
   network: docker.Network;
@@ -85,14 +87,13 @@ export function createChildren(context: ComposeContext): Children {
     startTimeout: target.startTimeout,
   };
   const nodeShapes = shapes.filter(({ kind }) => kind === "node");
-  const storage = pulumi.all([plan, placement.origin]).apply(([{ spec, plan: planned }, stack]) => ({
-    docker: {
-      host: spec.target.compose.dockerHost,
-      volumes: planned.nodes.map(({ id }) => dockerName(stack, `${id}-data`)),
-    },
-    addresses: planned.nodes.map((node, position) => publishedAddress(spec, node, position)),
-  }));
-  const paths = { except: defaultBackupFolder(dataDirectory) };
+  const guard = guardData(context, {
+    members: getMemberStorage(context),
+    paths: { except: defaultBackupFolder(dataDirectory) },
+    password: backups,
+    readyTimeout: target.startTimeout,
+    dependsOn: [host.check],
+  });
   const getProvided = (id: string): ProvidedContents => ({
     "join-token": token.token,
     [adminTokenKey]: adminToken.token,
@@ -103,7 +104,7 @@ export function createChildren(context: ComposeContext): Children {
   });
   const created = createNodes({
     ...cluster,
-    dependsOn: checkBootstrap(context, { members: storage, paths, password: backups }),
+    dependsOn: guard.checks,
     nodes: nodeShapes.map((shape) => getNodeArgs(context, shape, getProvided(shape.name))),
     joinToken: token.token,
   });
@@ -137,8 +138,20 @@ export function createChildren(context: ComposeContext): Children {
     certificates,
     ...(password === undefined ? {} : { password }),
     members,
+    ...guard.confirm(members),
     services: createServices(context, cluster, members, { password, certificates }),
   };
+}
+
+function getMemberStorage({ plan, placement }: ComposeContext): pulumi.Output<MemberStorage> {
+  return pulumi.all([plan, placement.origin]).apply(([{ spec, plan: planned }, stack]) => {
+    const nodes = listMembers(planned);
+    return pulumi.output({
+      docker: { host: spec.target.compose.dockerHost, volumes: nodes.map(({ id }) => dockerName(stack, `${id}-data`)) },
+      configDirectories: nodes.map(({ id }) => hostDirectory({ placement }, id, configDirectory)),
+      addresses: nodes.map((node, position) => publishedAddress(spec, node, position)),
+    });
+  });
 }
 
 /** Creates the supporting services, each after its dependencies. */

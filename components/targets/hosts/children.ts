@@ -8,8 +8,8 @@ import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName } from "../../plan/service.ts";
 import { revisionSetting, unitConfigDirectory } from "../../plan/systemd-unit.ts";
-import { checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { configArgs, createToken, issueCertificates, joinMembers, override } from "../../resources/children.ts";
+import { guardData, type IdentityChildren } from "../../resources/data-guard.ts";
 import { type ClusterMembers, LeaderLast } from "../../resources/host/cluster.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import { NodeUnit, type NodeUnitArgs } from "../../resources/host/nodes.ts";
@@ -32,7 +32,7 @@ import { listServiceKinds, type ServiceKind, sharedNodeName } from "./services.t
 import type { ChildName, HostClusterPlan, PlannedHost } from "./spec.ts";
 
 /** The resources of a cluster on Linux hosts. */
-export interface Children extends CommonChildren {
+export interface Children extends CommonChildren, IdentityChildren {
   preflight: HostPreflight;
   /** The join token that the nodes share. */
   token: RandomToken;
@@ -85,21 +85,27 @@ export function createChildren(context: HostsContext): Children {
   const forMembers = <Value>(describe: (member: Member, spec: ClusterSpec) => Value): pulumi.Output<Value[]> =>
     plan.apply((planned) => listMembers(planned).map((member) => describe(member, planned.spec)));
 
+  const storage = pulumi.output({
+    directories: forMembers(({ node }) => node.dataDirectory),
+    configDirectories: forMembers(({ id }) => unitConfigDirectory(id)),
+    addresses: forMembers(({ address }) => address),
+    hosts: forMembers(({ ssh }) => ssh),
+  });
+  const readyTimeout = plan.apply(({ spec }) => spec.target.hosts.startTimeout);
+  const guard = guardData(context, {
+    members: storage,
+    paths: "none",
+    password: keys.backupPassword,
+    readyTimeout,
+    dependsOn: [preflight],
+  });
   const rollout = forMembers(({ node, ...reach }, spec) => {
     const rolls = `${node.coldChecksum}:${planNodeUnit(spec, node).settings[revisionSetting]}`;
     return { ...reach, container: node.id, rolls };
   });
   const leaderArgs = override(context, "leader", { cluster, nodes: rollout, joinToken }, ["cluster", "nodes"]);
-  const leader = new LeaderLast(`${name}-leader`, leaderArgs, childOptions(preflight));
-  const storage = pulumi.output({
-    directories: forMembers(({ node }) => node.dataDirectory),
-    addresses: forMembers(({ address }) => address),
-    hosts: forMembers(({ ssh }) => ssh),
-  });
-  const checks = [
-    leader,
-    ...checkBootstrap(context, { members: storage, paths: "none", password: keys.backupPassword }),
-  ];
+  const leader = new LeaderLast(`${name}-leader`, leaderArgs, childOptions(preflight, ...guard.checks));
+  const checks = [leader, ...guard.checks];
 
   const services: Children["services"] = {};
   const addService = (host: Host, kind: ServiceKind | FirewallKind, dependsOn: pulumi.Resource[]): ServiceUnit => {
@@ -127,7 +133,6 @@ export function createChildren(context: HostsContext): Children {
     units.push(new NodeUnit(`${name}-unit-${host.name}`, args, options));
   }
   const nodes = forMembers(({ node, ...reach }) => ({ ...reach, checksum: node.checksum }));
-  const readyTimeout = plan.apply(({ spec }) => spec.target.hosts.startTimeout);
   const members = joinMembers(context, { cluster, nodes, joinToken, readyTimeout }, childOptions(...units));
 
   // The services of a host are updated one at a time, and so are the load balancers.
@@ -142,7 +147,7 @@ export function createChildren(context: HostsContext): Children {
       if (kind === "load-balancer") balancer = previous;
     }
   }
-  return { preflight, ...keys, leader, units, members, services };
+  return { preflight, ...keys, leader, units, members, ...guard.confirm(members), services };
 }
 
 /**

@@ -2,9 +2,9 @@
 import type * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { mapAt } from "@quorumkit/schema";
-import { getNamespace, objectName } from "../../plan/kubernetes-names.ts";
-import { checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { commonLabels, getNamespace, objectName } from "../../plan/kubernetes-names.ts";
 import { generatedBackupPassword, override } from "../../resources/children.ts";
+import { type DataGuard, guardData, type IdentityChildren } from "../../resources/data-guard.ts";
 import type { RandomToken } from "../../resources/host/keys.ts";
 import {
   KubernetesAddress,
@@ -16,13 +16,14 @@ import {
 import { type KubernetesContext, required } from "./context.ts";
 import { createCredentials, type Credentials, readJoinToken } from "./credentials.ts";
 import { withLateValues } from "./late-values.ts";
+import { mountedNames } from "./nodes/config.ts";
 import { declareObject, outputsAsJson } from "./object-resources.ts";
 import { deferred, resolveDeferred, type DeferredSources } from "./object.ts";
 import { type KubernetesPlan, computeSecretName, computeRolloutChecksum, witnessPrefix } from "./plan.ts";
 import { getRemoteMembers, getPreflightInputs, getMemberVolumes, getVolumeGrowth, getMembers } from "./preflight.ts";
 
 /** The resources of a cluster on Kubernetes. */
-export interface Children extends Credentials {
+export interface Children extends Credentials, Partial<IdentityChildren> {
   preflight: KubernetesPreflight;
   /** Runs before the members change: removes surplus members and prepares the rollout. */
   before: KubernetesMembersBefore;
@@ -40,12 +41,13 @@ export interface Children extends Credentials {
 
 export function createChildren(context: KubernetesContext): Children {
   const preflight = createPreflight(context);
-  const children = createPart(context, preflight, []);
+  const children = createPart(context, preflight, [], guardMembers);
   const { witness } = context.shape;
   if (witness === undefined) return children;
   const { namespace } = children.objects;
   return {
     ...children,
+    // A witness is not guarded. If the witnesses lose their record of the primary, a failover needs `--force`.
     witness: createPart(getWitnessContext(context, witness), preflight, namespace ? [namespace] : []),
   };
 }
@@ -57,7 +59,6 @@ function getWitnessContext(context: KubernetesContext, shape: KubernetesPlan): K
     name: `${context.name}-witness`,
     overrides: Object.fromEntries(overrides.map(([key, value]) => [key.slice(witnessPrefix.length), value])),
     shape,
-    usesBackups: false,
     known: context.known?.witness,
     plan: context.plan.apply(({ witness }) => required(witness, "witness")),
   };
@@ -78,21 +79,28 @@ function createPreflight(context: KubernetesContext): KubernetesPreflight {
 }
 
 /** Creates one member StatefulSet and all that belongs to it, in the order of an update. Another part creates `shared`. */
-function createPart(context: KubernetesContext, preflight: KubernetesPreflight, shared: pulumi.Resource[]): Children {
+function createPart(
+  context: KubernetesContext,
+  preflight: KubernetesPreflight,
+  shared: pulumi.Resource[],
+  createGuard?: typeof guardMembers,
+): Children {
   const credentials = createCredentials(context);
   const joinToken = credentials.token?.token ?? readJoinToken(context, preflight);
   const sources = getDeferredSources(context, credentials, joinToken);
   const members = getMembersArgs(context, joinToken, sources.rolls());
   const password = credentials.backupPassword;
-  const bootstrapCheck = checkBootstrap(context, { members: getMemberStorage(context), paths: "none", password });
-  const prerequisites = [preflight, ...shared, ...bootstrapCheck];
 
   // The namespace is deleted last, because deleting it with terminating pods takes minutes.
   const objects: Children["objects"] = {};
   const namespace = context.shape.objects.find(({ key }) => key === "namespace");
-  if (namespace !== undefined) objects[namespace.key] = declareObject(context, namespace, sources, prerequisites);
+  if (namespace !== undefined) objects[namespace.key] = declareObject(context, namespace, sources, [preflight]);
 
-  const before = createMembersBefore(context, members, [preflight, ...shared, ...Object.values(objects)]);
+  const place = [preflight, ...shared, ...Object.values(objects)];
+  const guard = createGuard?.(context, password, place);
+  const checks = guard?.checks ?? [];
+  const prerequisites = [preflight, ...shared, ...checks];
+  const before = createMembersBefore(context, members, [...place, ...checks]);
   const allSources = { ...sources, admission: (id: string) => getAdmissionFile(before, id) };
   for (const object of context.shape.objects.filter((each) => each !== namespace)) {
     const dependsOn = [...prerequisites, ...object.after.flatMap((key) => objects[key] ?? [])];
@@ -102,7 +110,17 @@ function createPart(context: KubernetesContext, preflight: KubernetesPreflight, 
 
   const drift = createDriftRepair(context, objects);
   const ready = createMembersReady(context, members, password, objects, drift);
-  return { preflight, ...credentials, before, ready, ...createAddresses(context, objects, drift), objects };
+  // Members that wait for other regions have no cluster ID yet.
+  const identity = guard?.confirm(ready, members.elsewhere === undefined || ready.clusterId.apply((id) => id !== ""));
+  return {
+    preflight,
+    ...credentials,
+    before,
+    ready,
+    ...identity,
+    ...createAddresses(context, objects, drift),
+    objects,
+  };
 }
 
 function getDeferredSources(
@@ -161,11 +179,18 @@ function getMembersArgs(
   };
 }
 
-function getMemberStorage({ plan, connection }: KubernetesContext) {
-  const members = plan.apply((planned) => getMembers(planned).map(({ id, port, secure }) => ({ id, port, secure })));
-  return pulumi.output({
-    kubernetes: { connection, namespace: plan.apply(({ spec }) => getNamespace(spec)), members },
-  });
+function guardMembers(context: KubernetesContext, password: RandomToken, dependsOn: pulumi.Resource[]): DataGuard {
+  const { plan, connection } = context;
+  const members = pulumi.all([plan, connection]).apply(([planned, known]) => ({
+    kubernetes: {
+      connection: known,
+      namespace: getNamespace(planned.spec),
+      members: getMembers(planned).map(({ id, port, secure }) => ({ id, port, secure })),
+      record: { name: mountedNames.record(planned), labels: commonLabels(planned.spec, "node") },
+    },
+  }));
+  const readyTimeout = plan.apply(({ spec }) => spec.target.kubernetes.startTimeout);
+  return guardData(context, { members, paths: "none", password, readyTimeout, dependsOn });
 }
 
 function createMembersBefore(

@@ -4,6 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { anyArg, requirePlain } from "../../plan/args/plain.ts";
 import { offlinePreviewPrefix } from "../../plan/kubernetes-names.ts";
 import { BootstrapCheck } from "../../resources/host/backup.ts";
+import { ClusterIdentity } from "../../resources/host/identity.ts";
 import { type KubernetesConnection, KubernetesPreflight } from "../../resources/host/kubernetes.ts";
 import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
 import { discover } from "../../provider/kubernetes/discovery.ts";
@@ -61,6 +62,7 @@ export async function discoverOrPreviewOffline(connection: KubernetesConnection)
 const connectionInputs: Readonly<Record<string, string>> = {
   [KubernetesPreflight.__pulumiType]: "connection",
   [BootstrapCheck.__pulumiType]: "members",
+  [ClusterIdentity.__pulumiType]: "members",
 };
 
 const skipLiveChecks: pulumi.ResourceTransformation = ({ type, props, opts }) => {

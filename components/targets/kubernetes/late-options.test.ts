@@ -50,7 +50,17 @@ for (const [what, kubeconfig] of Object.entries({ string: text, Output: pulumi.o
     const users = resources
       .filter(({ inputs }) => JSON.stringify(inputs).includes("the-credential"))
       .map(({ name }) => name);
-    const expected = ["address", "before", "bootstrap-check", "drift", "kubernetes", "preflight", "ready"];
+    const expected = [
+      "address",
+      "before",
+      "bootstrap-check",
+      "drift",
+      "identity",
+      "identity-confirmation",
+      "kubernetes",
+      "preflight",
+      "ready",
+    ];
     assert.deepEqual(
       users.sort(),
       expected.map((child) => `orders-${child}`),

@@ -1,7 +1,7 @@
 /** Creates the child resources of a LocalCluster. */
 import * as pulumi from "@pulumi/pulumi";
 import { configArgs, createToken, issueCertificates, joinMembers, override } from "../../resources/children.ts";
-import { checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { guardData, type IdentityChildren, listMembers } from "../../resources/data-guard.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import {
@@ -18,7 +18,7 @@ import type { TargetContext, CommonChildren } from "../context.ts";
 import { type ChildName, type LocalClusterPlan, nodeDirectory } from "./spec.ts";
 
 /** The resources of a cluster of processes. */
-export interface Children extends CommonChildren {
+export interface Children extends CommonChildren, IdentityChildren {
   place: ClusterPlacement;
   /** The join token that the nodes share. */
   token: RandomToken;
@@ -54,16 +54,21 @@ export function createChildren(context: LocalClusterContext): Children {
     override(context, "leader", leaderArgs(context, token), ["cluster", "nodes"]),
     parent,
   );
-  const storage = plan.apply(({ plan: { nodes } }) => ({
-    directories: nodes.map(({ dataDirectory }) => dataDirectory),
-    addresses: nodes.map(({ config }) => apiAddress(config)),
-  }));
-  const checked = checkBootstrap(context, { members: storage, paths: "all", password: backupPassword });
+  const storage = pulumi.all([plan, placement.directory]).apply(([planned, directory]) => {
+    const nodes = listMembers(planned.plan);
+    return {
+      directories: nodes.map(({ dataDirectory }) => dataDirectory),
+      configDirectories: nodes.map(({ id }) => nodeDirectory(directory, id)),
+      addresses: nodes.map(({ config }) => apiAddress(config)),
+    };
+  });
+  const readyTimeout = plan.apply(({ spec }) => spec.target.localCluster.startTimeout);
+  const guard = guardData(context, { members: storage, paths: "all", password: backupPassword, readyTimeout });
   const processes: NodeProcess[] = [];
   for (const [position, id] of ids.entries()) {
     const previous = processes.at(-1);
     const args = override(context, "process", processArgs(context, position, nodeFiles(plan, id, keys)), owned);
-    const options = { ...parent, dependsOn: [previous ?? leader, ...checked] };
+    const options = { ...parent, dependsOn: [previous ?? leader, ...guard.checks] };
     processes.push(new NodeProcess(`${name}-process-${position + 1}`, args, options));
   }
   const members = joinMembers(
@@ -74,11 +79,11 @@ export function createChildren(context: LocalClusterContext): Children {
         nodes.map(({ id, checksum, config }) => ({ id, address: apiAddress(config), checksum })),
       ),
       joinToken: pulumi.secret(token.token),
-      readyTimeout: plan.apply(({ spec }) => spec.target.localCluster.startTimeout),
+      readyTimeout,
     },
     { ...parent, dependsOn: processes },
   );
-  return { place: placement, ...keys, leader, processes, members };
+  return { place: placement, ...keys, leader, processes, members, ...guard.confirm(members) };
 }
 
 function leaderArgs({ plan, placement, ids }: LocalClusterContext, { token }: RandomToken): LeaderLastArgs {

@@ -30,13 +30,13 @@ const args: LocalClusterArgs = {
 
 /** Waits until all children are registered. */
 async function registered({ nodes, ...cluster }: LocalCluster): Promise<[string, string][]> {
-  const { token, backupPassword, certificates, processes, members } = nodes;
+  const { token, backupPassword, certificates, processes, identityConfirmation } = nodes;
   const children = [
     token,
     backupPassword,
     ...(certificates === undefined ? [] : [certificates]),
     ...processes,
-    members,
+    identityConfirmation,
   ];
   await Promise.all([cluster, ...children].map((resource) => resolveOutput(resource.urn)));
   return resources.map(({ type, name }): [string, string] => [type, name]).toSorted();
@@ -63,10 +63,12 @@ function getConfig(number: number): Record<string, Record<string, unknown>> {
 }
 
 describe("three members", () => {
-  test("have ten child resources", async () => {
+  test("have twelve child resources", async () => {
     const cluster = new LocalCluster("orders", args);
     assert.deepEqual(await registered(cluster), [
+      ["quorumkit:cluster:ClusterIdentity", "orders-identity"],
       ["quorumkit:cluster:ClusterMembers", "orders-members"],
+      ["quorumkit:cluster:IdentityConfirmation", "orders-identity-confirmation"],
       ["quorumkit:cluster:LeaderLast", "orders-leader"],
       ["quorumkit:host:ClusterPlace", "orders-place"],
       ["quorumkit:host:NodeProcess", "orders-process-1"],
@@ -211,7 +213,7 @@ test("adding two members changes only the peers in the other configs", async () 
 test("each node runs its model server as a child process on its own port", async () => {
   const models = { ...args, system: "ollamamax", modelServers: { placement: "beside" } } as const;
   const children = await registered(new LocalCluster("orders", models));
-  assert.equal(children.length, 12);
+  assert.equal(children.length, 14);
   assert.deepEqual(
     [1, 2, 3].map((number) => {
       const { inference } = getConfig(number);
@@ -246,7 +248,7 @@ test("stores data in the chosen location, with a directory per node", async () =
 test("uses user-provided certificates and issues none", async () => {
   const tls = { enabled: true, certFile: "/etc/a.crt", keyFile: "/etc/a.key", caFile: "/etc/ca.crt" };
   const cluster = new LocalCluster("orders", { ...args, p2p: { tls } });
-  assert.equal((await registered(cluster)).length, 10);
+  assert.equal((await registered(cluster)).length, 12);
   assert.equal(cluster.nodes.certificates, undefined);
   assert.deepEqual((getInputs("orders-process-1")["files"] as { value: unknown }).value, {
     "join-token": "the-token",

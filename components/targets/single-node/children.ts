@@ -7,9 +7,10 @@ import { clientNames } from "../../plan/credentials.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { restoreMounts } from "../../plan/restore.ts";
-import { checkBootstrap } from "../../resources/bootstrap-check.ts";
+import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configArgs, createToken, issueCertificates, override } from "../../resources/children.ts";
 import { configDirectory, dataDirectory, nodeAccount, nodeHealthCheck, nodeTmpfs } from "../../resources/containers.ts";
+import { guardData, type IdentityChildren } from "../../resources/data-guard.ts";
 import { hardening, healthArgs, limitArgs, ownedKeys } from "../../resources/docker/container.ts";
 import { getCopiedFiles, hostMounts } from "../../resources/docker/files.ts";
 import { isCopied } from "../../resources/docker/host.ts";
@@ -33,7 +34,7 @@ import type { TargetContext, CommonChildren } from "../context.ts";
 import { type ChildName, getPublishHost, type SingleNodePlan } from "./spec.ts";
 
 /** The child resources, which depend on how the node runs. */
-export interface Children extends CommonChildren, Partial<ContainerChildren> {
+export interface Children extends CommonChildren, IdentityChildren, Partial<ContainerChildren> {
   /** Location of the node's local files. */
   place?: ClusterPlacement;
   /** For clients on other hosts, and for the node's own etcd. */
@@ -83,26 +84,46 @@ export function createChildren(context: SingleNodeContext): Children {
   const node = plan.apply((planned) => planned.node);
   const config = { ...configArgs(context.known?.node, node), files: nodeFiles(plan, node.id, keys) };
   const paths = placement === undefined ? "none" : context.inContainer ? { except: backupsDirectory } : "all";
-  const checked = checkBootstrap(context, { members: getMemberStorage(context), paths, password: keys.backupPassword });
-  if (placement === undefined) return { ...keys, unit: createUnit(context, config, checked) };
-  if (host === undefined)
-    return { place: placement, ...keys, process: createProcess(context, config, placement, checked) };
-  return { place: placement, ...keys, ...createContainer(context, config, node, placement, host, checked) };
+  const { checks, confirm } = guardData(context, {
+    members: getMemberStorage(context),
+    paths,
+    password: keys.backupPassword,
+    readyTimeout: plan.apply(({ spec }) => spec.target.singleNode.startTimeout),
+    dependsOn,
+  });
+  const createNode = (): Omit<Children, keyof typeof keys | keyof IdentityChildren> => {
+    if (placement === undefined) return { unit: createUnit(context, config, checks) };
+    if (host === undefined) return { place: placement, process: createProcess(context, config, placement, checks) };
+    return { place: placement, ...createContainer(context, config, node, placement, host, checks) };
+  };
+  const children = createNode();
+  return { ...keys, ...children, ...confirm(runningNode(children)) };
+}
+
+/** Returns the child that completes once the node is ready. */
+export function runningNode({ process, unit, ready }: Partial<Children>): NodeProcess | NodeUnit | NodeReady {
+  const found = process ?? unit ?? ready;
+  if (found === undefined) throw new Error("no child resource waits for the node");
+  return found;
 }
 
 const backupsDirectory = defaultBackupFolder(dataDirectory);
 
 function getMemberStorage({ plan, placement, inContainer, address }: SingleNodeContext): pulumi.Output<MemberStorage> {
   const dockerName = placement === undefined ? "" : getDockerName(placement, plan.node.id);
-  return pulumi.all([plan, address, dockerName]).apply(([{ spec, node }, url, container]): MemberStorage => {
+  const all = pulumi.all([plan, address, dockerName, placement?.directory ?? ""]);
+  return all.apply(([{ spec, node }, url, container, directory]): MemberStorage => {
     const { singleNode } = spec.target;
-    if (inContainer)
-      return { docker: { host: singleNode.container.dockerHost, volumes: [`${container}-data`] }, addresses: [url] };
+    if (inContainer) {
+      const volumes = { host: singleNode.container.dockerHost, volumes: [`${container}-data`] };
+      return { docker: volumes, configDirectories: [`${directory}/config`], addresses: [url] };
+    }
     const local = { directories: [node.dataDirectory], addresses: [apiAddress(node.config)] };
-    if (placement !== undefined) return local;
+    if (placement !== undefined) return { ...local, configDirectories: [directory] };
     const { host, sshPort, sshUser, identityFile, knownHostsFile, nodeBinary, installDirectory } = singleNode.systemd;
     const files = { ...(identityFile && { identityFile }), ...(knownHostsFile && { knownHostsFile }) };
-    return { ...local, ssh: { host, sshPort, sshUser, ...files, node: nodeBinary ?? `${installDirectory}/bin/node` } };
+    const ssh = { host, sshPort, sshUser, ...files, node: nodeBinary ?? `${installDirectory}/bin/node` };
+    return { ...local, configDirectories: [unitConfigDirectory(node.id)], ssh };
   });
 }
 
@@ -236,7 +257,7 @@ function createContainer(
   const config = new NodeConfigFile(
     `${name}-config`,
     override(context, "config", configFileArgs, ["path", "config", "secretConfig", "files", "container", "dockerHost"]),
-    { parent: component, dependsOn: [host.check] },
+    { parent: component, dependsOn: [host.check, ...checked] },
   );
   const containerArgs: docker.ContainerArgs = {
     ...hardening(nodeAccount, nodeTmpfs),

@@ -56,6 +56,8 @@ describe("a process", () => {
     const node = new SingleNode("orders", args);
     assert.deepEqual((await registered(node)).toSorted(), [
       ["quorumkit:cloud:FixedOptions", "orders-fixed"],
+      ["quorumkit:cluster:ClusterIdentity", "orders-identity"],
+      ["quorumkit:cluster:IdentityConfirmation", "orders-identity-confirmation"],
       ["quorumkit:host:ClusterPlace", "orders-place"],
       ["quorumkit:host:NodeProcess", "orders-process"],
       ["quorumkit:security:ClusterCertificates", "orders-certificates"],
@@ -63,7 +65,15 @@ describe("a process", () => {
       ["quorumkit:security:RandomToken", "orders-backup-password"],
       ["quorumkit:single-node:SingleNode", "orders"],
     ]);
-    assert.deepEqual(Object.keys(node.nodes), ["place", "adminToken", "backupPassword", "certificates", "process"]);
+    assert.deepEqual(Object.keys(node.nodes), [
+      "adminToken",
+      "backupPassword",
+      "certificates",
+      "place",
+      "process",
+      "identity",
+      "identityConfirmation",
+    ]);
     const { config, files, ...inputs } = find("quorumkit:host:NodeProcess");
     assert.deepEqual((files as { value: unknown }).value, { "admin-token": "the-token" });
     assert.deepEqual(inputs, {
@@ -216,6 +226,8 @@ test("unknown values in a preview keep the children and defer validation", async
   const node = new SingleNode("orders", { ...args, api: { port } });
   assert.deepEqual((await registered(node)).toSorted(), [
     ["quorumkit:cloud:FixedOptions", "orders-fixed"],
+    ["quorumkit:cluster:ClusterIdentity", "orders-identity"],
+    ["quorumkit:cluster:IdentityConfirmation", "orders-identity-confirmation"],
     ["quorumkit:host:ClusterPlace", "orders-place"],
     ["quorumkit:host:NodeProcess", "orders-process"],
     ["quorumkit:security:ClusterCertificates", "orders-certificates"],
@@ -229,7 +241,7 @@ test("unknown values in a preview keep the children and defer validation", async
 describe("a container", () => {
   const container: SingleNodeArgs = { ...args, target: { singleNode: { runOn: "container" } } };
 
-  test("has thirteen children and a provider", async () => {
+  test("has fifteen children and a provider", async () => {
     const node = new SingleNode("orders", container);
     assert.deepEqual((await registered(node)).toSorted(), [
       ["docker:index/container:Container", "orders-container"],
@@ -239,6 +251,8 @@ describe("a container", () => {
       ["docker:index/volume:Volume", "orders-volume"],
       ["pulumi:providers:docker", "orders-docker"],
       ["quorumkit:cloud:FixedOptions", "orders-fixed"],
+      ["quorumkit:cluster:ClusterIdentity", "orders-identity"],
+      ["quorumkit:cluster:IdentityConfirmation", "orders-identity-confirmation"],
       ["quorumkit:docker:DockerHost", "orders-host"],
       ["quorumkit:host:ClusterPlace", "orders-place"],
       ["quorumkit:host:NodeConfigFile", "orders-config"],
@@ -360,7 +374,9 @@ describe("a systemd unit", () => {
       ["quorumkit:security:RandomToken", "orders-backup-password"],
       ["quorumkit:cloud:FixedOptions", "orders-fixed"],
       ["quorumkit:security:ClusterCertificates", "orders-certificates"],
+      ["quorumkit:cluster:ClusterIdentity", "orders-identity"],
       ["quorumkit:host:NodeUnit", "orders-unit"],
+      ["quorumkit:cluster:IdentityConfirmation", "orders-identity-confirmation"],
     ]);
     const { config, files, ...inputs } = find("quorumkit:host:NodeUnit");
     assert.deepEqual((files as { value: unknown }).value, {

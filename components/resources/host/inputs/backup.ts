@@ -9,6 +9,12 @@ const member = kubernetesMemberSchema.extend({});
 
 /** The members' data locations and API addresses. */
 export const memberStorageSchema = defineInputs({
+  /** The members' node IDs, in the order of the other lists. */
+  ids: z.array(z.string()).default([]),
+  /** Whether the cluster also has data outside these members: in an external etcd, or in another region. */
+  elsewhere: z.boolean().default(false),
+  /** The directories of the members' config files, on their hosts. */
+  configDirectories: z.array(z.string()).default([]),
   /** Data directories on this host, or on the one that `ssh` names. */
   directories: z.array(z.string()).default([]),
   ssh: z
@@ -26,7 +32,13 @@ export const memberStorageSchema = defineInputs({
   hosts: z.array(z.object({ ...sshAccessInputs })).optional(),
   docker: z.object({ host: z.string(), volumes: z.array(z.string()) }).optional(),
   kubernetes: z
-    .object({ connection: kubernetesConnectionSchema, namespace: z.string(), members: z.array(member) })
+    .object({
+      connection: kubernetesConnectionSchema,
+      namespace: z.string(),
+      members: z.array(member),
+      /** The ConfigMap with the deployment record. */
+      record: z.object({ name: z.string(), labels: z.record(z.string(), z.string()) }).optional(),
+    })
     .optional(),
   /** URLs of the members' APIs, except on Kubernetes. */
   addresses: z.array(z.string()).default([]),

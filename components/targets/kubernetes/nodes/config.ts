@@ -30,6 +30,8 @@ export const mountedNames = {
   hot: ({ spec }: Layout) => objectName(spec, "config"),
   secret: () => deferred("secret-name"),
   credentials: ({ spec }: Layout) => objectName(spec, "credentials"),
+  /** The provider writes it, so it does not exist without Pulumi. */
+  record: ({ spec }: Pick<Layout, "spec">) => objectName(spec, "deployment"),
   // cert-manager's Secret outlives its Certificate, so each source needs its own name.
   tls: ({ spec, certificates }: Layout) => objectName(spec, certificates === "cert-manager" ? "certificate" : "tls"),
 } as const;

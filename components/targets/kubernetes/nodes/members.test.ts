@@ -153,6 +153,7 @@ test("a pod mounts its files, the spec's mounts and two writable directories", (
         sources: [
           { secret: { name: "${quorumkit:secret-name}", items: [{ key: "node.yaml", path: "node.yaml" }] } },
           { secret: { name: "our-token", items: [{ key: "join-token", path: "join-token" }] } },
+          { configMap: { name: "orders-deployment", optional: true } },
         ],
       },
     },

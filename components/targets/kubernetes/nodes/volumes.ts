@@ -70,18 +70,19 @@ function readOnly(path: string, volume: types.input.core.v1.Volume): MountedVolu
   return { volume, path, readOnly: true };
 }
 
-/** The join token is next to the other secrets, whether it is generated or adopted. */
+/** The join token is next to the other secrets, whether it is generated or adopted. The deployment record must be next to a config file. */
 function secretVolume(spec: ClusterSpec): types.input.core.v1.Volume {
   const { joinTokenSecret } = spec.target.kubernetes;
   const token = { key: fileNames.joinToken, path: fileNames.joinToken };
   const items = [{ key: configFile, path: configFile }, ...(generatesJoinToken(spec) ? [token] : [])];
   const adopted =
     isClustered(spec) && joinTokenSecret !== undefined ? [{ secret: { name: joinTokenSecret, items: [token] } }] : [];
+  const record = { configMap: { name: mountedNames.record({ spec }), optional: true } };
   return {
     name: "secret",
     projected: {
       defaultMode: fileMode,
-      sources: [{ secret: { name: mountedNames.secret(), items } }, ...adopted],
+      sources: [{ secret: { name: mountedNames.secret(), items } }, ...adopted, record],
     },
   };
 }

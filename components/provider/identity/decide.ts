@@ -1,0 +1,122 @@
+/** Decides whether an update may continue with the data that the members have, and what they are permitted to do. Pure. */
+import {
+  type DeploymentRecord,
+  describeForeignData,
+  describeMissingData,
+  isOwnData,
+  mayBootstrap,
+  type Permit,
+} from "@quorumkit/schema/internal/identity.ts";
+import type { MemberFacts } from "./members.ts";
+
+export interface IdentityRequest {
+  cluster: string;
+  /** The key of the `restore` option. */
+  restore?: string | undefined;
+  acceptDataLoss?: string | undefined;
+  takeOver?: string | undefined;
+  /** What the Pulumi state has recorded. Undefined if it has not deployed the cluster. */
+  state?: { identity: string; owner: string; restore?: string | undefined } | undefined;
+  /** The deployment records that exist. */
+  records: readonly DeploymentRecord[];
+  members: readonly MemberFacts[];
+  /** Whether the cluster can have its data although none of these members has it. */
+  mayBeElsewhere: boolean;
+  /** Random hex digits, for a new identity or owner. */
+  random: string;
+}
+
+export interface IdentityDecision {
+  identity: string;
+  owner: string;
+  permit?: Permit | undefined;
+  /** Whether this update grants the permit, rather than continuing one that failed. */
+  isGranted: boolean;
+}
+
+/** Stands for the data of a release that did not mark it. */
+const unmarked = "data-unmarked";
+
+export function decideIdentity(request: IdentityRequest): IdentityDecision | { refusal: string } {
+  const { state, records, members, random } = request;
+  const isOwner = records.some(({ owner }) => owner.id === state?.owner);
+  const foreign = isOwner ? undefined : records[0];
+  const mayHaveData = members.some(({ data }) => data !== "none");
+  if (foreign !== undefined && mayHaveData && request.takeOver !== foreign.owner.id)
+    return { refusal: describeOwner(request.cluster, foreign) };
+
+  // A former owner's state must not count as the owner again.
+  const owner = foreign === undefined && state !== undefined ? state.owner : `owner-${random.slice(0, 12)}`;
+  const newIdentity = `data-${random.slice(12, 24)}`;
+  const wasDeployed = !mayHaveData && !request.mayBeElsewhere && members.some(({ isInstalled }) => isInstalled);
+  const recorded = foreign?.identity ?? state?.identity ?? (wasDeployed ? unmarked : undefined);
+  const decision =
+    recorded === undefined ? decideFirst(request, newIdentity) : decideUpdate(request, recorded, newIdentity);
+  if ("refusal" in decision) return decision;
+  const refusal = findForeignData(request, decision) ?? findMissingData(request, decision);
+  return refusal === undefined ? { ...decision, owner } : { refusal };
+}
+
+type DataDecision = Omit<IdentityDecision, "owner">;
+
+/** Data that a destroy has kept is adopted with its identity. */
+function decideFirst({ members, restore }: IdentityRequest, newIdentity: string): DataDecision {
+  const identity = members.find((member) => member.identity !== undefined)?.identity ?? newIdentity;
+  return { identity, permit: { allows: "any", restore, replaces: [] }, isGranted: true };
+}
+
+function decideUpdate(
+  request: IdentityRequest,
+  identity: string,
+  newIdentity: string,
+): DataDecision | { refusal: string } {
+  const { cluster, records, members, restore, state } = request;
+  // A record without a permit shows that the cluster has served since.
+  const isOpen = records.every((record) => record.identity === identity && record.permit !== undefined);
+  const before = isOpen ? records[0]?.permit : undefined;
+  const current = { identity, permit: before && { ...before, restore } };
+  const holders = members.filter((member) => member.data === "some" && isOwnData(current, member.identity));
+  const isAccepted = request.acceptDataLoss === identity;
+  if (isAccepted && holders.length > 0) {
+    const ids = holders.map(({ id }) => id).join(", ");
+    return {
+      refusal: `the data of cluster ${cluster} is not lost: it is on ${ids}. Fix: remove target.accept_data_loss`,
+    };
+  }
+  const isNewRestore = restore !== undefined && restore !== state?.restore && holders.length === 0;
+  if (!isAccepted && !(isNewRestore && before === undefined)) return { ...current, isGranted: false };
+  // With a new identity, a disk that returns later is recognized as outdated.
+  const replaces = [...(before?.replaces ?? []), identity];
+  const permit: Permit = { allows: isAccepted ? "any" : "restore", restore, replaces };
+  return { identity: newIdentity, permit, isGranted: true };
+}
+
+function findForeignData({ members }: IdentityRequest, decision: DataDecision): string | undefined {
+  const marked = members.filter(({ data, identity }) => data === "some" && identity !== undefined);
+  const foreign = marked.find(({ identity }) => !isOwnData(decision, identity));
+  // The members can adopt one cluster's data, but no mixture.
+  const isAdopted = decision.permit?.allows === "any" && new Set(marked.map(({ identity }) => identity)).size === 1;
+  if (foreign === undefined || isAdopted) return undefined;
+  return describeForeignData(foreign.id, foreign.identity ?? "", getRecordedIdentity(decision));
+}
+
+function findMissingData(request: IdentityRequest, decision: DataDecision): string | undefined {
+  const { cluster, members, mayBeElsewhere, restore } = request;
+  if (mayBeElsewhere || members.some(({ data }) => data !== "none") || mayBootstrap(decision, restore))
+    return undefined;
+  return describeMissingData(cluster, getRecordedIdentity(decision), restore !== undefined);
+}
+
+/** A refused update records no new identity. */
+function getRecordedIdentity({ identity, permit, isGranted }: DataDecision): string {
+  return (isGranted ? permit?.replaces.at(-1) : undefined) ?? identity;
+}
+
+function describeOwner(cluster: string, { owner: { id, urn, user, since } }: DeploymentRecord): string {
+  const [stack, project] = urn.replace(/^urn:pulumi:/, "").split("::");
+  return (
+    `cluster ${cluster} belongs to a different Pulumi state or component: ${user} deployed it at ${since}, from the stack ${project ?? ""}/${stack ?? ""}. ` +
+    "Fix: use that state (pulumi login, or pulumi stack import). If the component was renamed or moved, add an alias for its old URN. " +
+    `To take the cluster over, set target.take_over to ${id}: its data stays, but its generated CA, tokens, API keys and backup password are replaced`
+  );
+}

@@ -1,0 +1,172 @@
+/** Finds out, on any target, which data the members of a cluster have, and reaches their deployment records. */
+import { join } from "node:path";
+import { mapAt } from "@quorumkit/schema";
+import { markerFile, parseMarker, recordFile } from "@quorumkit/schema/internal/identity.ts";
+import type * as z from "zod";
+import { configFileName } from "../../plan/systemd-unit.ts";
+import type { memberStorageSchema } from "../../resources/host/inputs/backup.ts";
+import { runDocker } from "../docker/docker-cli.ts";
+import { connectKubernetes } from "../kubernetes/connection.ts";
+import { withForwards } from "../kubernetes/members.ts";
+import { corePath } from "../kubernetes/objects.ts";
+import { unlessForbidden } from "../kubernetes/requests.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
+import { fetchRemoteReadiness } from "../unit/remote-http.ts";
+import { type HostFiles, localFiles, remoteFiles, stateFiles } from "./host-files.ts";
+
+export type MemberStorage = z.output<typeof memberStorageSchema>;
+
+export interface MemberFacts {
+  id: string;
+  /** `unknown`: its volume exists, but only a running member can say what is in it. */
+  data: "some" | "none" | "unknown";
+  /** Whose data it is. Undefined if the data is not marked, or cannot be read from here. */
+  identity?: string | undefined;
+  /** Whether its config file exists, so that it was deployed and not destroyed. */
+  isInstalled?: boolean;
+  response?: ReadyResponse | undefined;
+}
+
+export interface RecordFile {
+  location: string;
+  read: () => Promise<string | undefined>;
+  write: (text: string) => Promise<void>;
+  remove: () => Promise<void>;
+}
+
+export interface Members {
+  /** Where the data is expected, for messages and for comparison. */
+  locations: string[];
+  /** @throws Error if a host, Docker or Kubernetes cannot be queried */
+  inspect: () => Promise<MemberFacts[]>;
+  records: RecordFile[];
+}
+
+/** Contacts nothing yet. Tests replace it. */
+export type OpenMembers = (storage: MemberStorage, signal: AbortSignal) => Members;
+
+/** Left by a member that stopped without any data (node-runtime/backup/restore/empty-store.ts). */
+const emptyMarker = "empty.json";
+const probeTimeoutMs = 2_000;
+
+export const openMembers: OpenMembers = (storage, signal) => {
+  const { kubernetes, docker } = storage;
+  if (kubernetes !== undefined) return openPods(kubernetes, signal);
+  const sites = storage.ids.map((id, index) => {
+    const ssh = storage.hosts?.[index] ?? storage.ssh;
+    const address = storage.addresses[index] ?? "";
+    return {
+      id,
+      files: ssh === undefined ? localFiles : remoteFiles(ssh, signal),
+      configDirectory: storage.configDirectories[index] ?? "",
+      /** A directory or a Docker volume. */
+      data: (docker?.volumes ?? storage.directories)[index] ?? "",
+      probe: () =>
+        ssh === undefined
+          ? fetchReadiness(address, probeTimeoutMs, signal)
+          : fetchRemoteReadiness(ssh, address, probeTimeoutMs, { signal }),
+    };
+  });
+  return {
+    locations: sites.map(({ files, data }) => (docker === undefined ? files.describe(data) : `volume ${data}`)),
+    inspect: () =>
+      docker === undefined ? Promise.all(sites.map(inspectDirectory)) : inspectVolumes(docker.host, sites),
+    records: sites.map(({ files, configDirectory }) => {
+      const path = join(configDirectory, recordFile);
+      return {
+        location: files.describe(path),
+        read: () => files.read(path),
+        write: (text) => files.write(path, text),
+        remove: () => files.remove(path),
+      };
+    }),
+  };
+};
+
+interface Site {
+  id: string;
+  files: HostFiles;
+  configDirectory: string;
+  data: string;
+  probe: () => Promise<ReadyResponse | undefined>;
+}
+
+async function inspectDirectory({ id, files, configDirectory, data, probe }: Site): Promise<MemberFacts> {
+  const configFile = join(configDirectory, configFileName);
+  const found = await files.find([configFile, ...[...stateFiles, emptyMarker].map((name) => join(data, name))]);
+  const has = (name: string): boolean => found.includes(join(data, name));
+  const isInstalled = found.includes(configFile);
+  const reported = describeResponse(id, isInstalled ? await probe() : undefined);
+  // A unit's private /tmp is visible only to the node.
+  if (!stateFiles.some(has) || has(emptyMarker))
+    return { ...reported, data: reported.data === "some" ? "some" : "none", isInstalled };
+  const markerPath = join(data, markerFile);
+  const text = await files.read(markerPath);
+  const identity = text === undefined ? undefined : parseMarker(text, files.describe(markerPath)).identity;
+  return { ...reported, data: "some", identity, isInstalled };
+}
+
+async function inspectVolumes(dockerHost: string, sites: readonly Site[]): Promise<MemberFacts[]> {
+  const { code, stdout, stderr } = await runDocker(dockerHost, ["volume", "ls", "--quiet"]);
+  if (code !== 0) throw new Error(stderr.trim());
+  const volumes = stdout.split("\n");
+  return Promise.all(
+    sites.map(async ({ id, files, configDirectory, data, probe }): Promise<MemberFacts> => {
+      const isInstalled = (await files.find([join(configDirectory, configFileName)])).length > 0;
+      if (!volumes.includes(data)) return { id, data: "none", isInstalled };
+      return { ...describeResponse(id, isInstalled ? await probe() : undefined), isInstalled };
+    }),
+  );
+}
+
+function openPods(storage: NonNullable<MemberStorage["kubernetes"]>, signal: AbortSignal): Members {
+  const { connection, namespace, members, record } = storage;
+  const connect = () => connectKubernetes(connection);
+  const inspect = async (): Promise<MemberFacts[]> => {
+    const client = await connect();
+    const inspectPod = async (member: (typeof members)[number]): Promise<MemberFacts> => {
+      const { id } = member;
+      const claim = corePath(namespace, "persistentvolumeclaims", `data-${id}`);
+      if (await unlessForbidden(async () => (await client.get(claim, signal)) === undefined))
+        return { id, data: "none" };
+      return withForwards(client, namespace, [{ ...member, checksum: "" }], async ([node]) =>
+        describeResponse(id, await fetchReadiness(node?.address ?? "", probeTimeoutMs, signal)),
+      );
+    };
+    return Promise.all(members.map(inspectPod));
+  };
+  const toRecordFile = ({ name, labels }: NonNullable<typeof record>): RecordFile => {
+    const path = corePath(namespace, "configmaps", name);
+    return {
+      location: `ConfigMap ${namespace}/${name}`,
+      async read() {
+        const found = await (await connect()).get(path, signal);
+        const text = mapAt(found, "data")[recordFile];
+        return typeof text === "string" ? text : undefined;
+      },
+      async write(text) {
+        const manifest = {
+          apiVersion: "v1",
+          kind: "ConfigMap",
+          metadata: { name, labels },
+          data: { [recordFile]: text },
+        };
+        await (await connect()).apply(path, manifest, "quorumkit", signal);
+      },
+      remove: async () => (await connect()).remove(path, undefined, signal),
+    };
+  };
+  return {
+    locations: members.map(({ id }) => `PersistentVolumeClaim ${namespace}/data-${id}`),
+    inspect,
+    records: record === undefined ? [] : [toRecordFile(record)],
+  };
+}
+
+/** Earlier releases report nothing about their data, but have some if they are ready. */
+function describeResponse(id: string, response: ReadyResponse | undefined): MemberFacts {
+  if (response?.nodeId !== id) return { id, data: "unknown" };
+  const { data, ready } = response;
+  if (data === undefined) return { id, data: ready ? "some" : "unknown", response };
+  return { id, data: data.status === "missing" ? "none" : "some", identity: data.identity, response };
+}

@@ -1,0 +1,30 @@
+/** The inputs of the resources in ../identity.ts. */
+import * as z from "zod";
+import { memberStorageSchema } from "./backup.ts";
+import { defineInputs, durationInput } from "./common.ts";
+
+export const clusterIdentityInputs = defineInputs({
+  /** Name of the cluster. */
+  cluster: z.string().min(1),
+  members: memberStorageSchema,
+  /** A checksum of what the option `restore` selects, if it is set. */
+  restore: z.string().optional(),
+  /** The option `target.acceptDataLoss`. */
+  acceptDataLoss: z.string().optional(),
+  /** The option `target.takeOver`. */
+  takeOver: z.string().optional(),
+});
+
+export const identityConfirmationInputs = defineInputs({
+  /** Name of the cluster. */
+  cluster: z.string().min(1),
+  members: memberStorageSchema,
+  /** The output of the cluster's ClusterIdentity. */
+  owner: z.string(),
+  /** The output of the cluster's ClusterIdentity. */
+  grant: z.string(),
+  /** False while the members wait for those of other regions. Default: true. */
+  isFormed: z.boolean().default(true),
+  /** How long to wait for the members to mark their data. */
+  readyTimeout: durationInput,
+});
