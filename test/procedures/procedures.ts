@@ -7,6 +7,7 @@ import { until } from "../support/until.ts";
 import { connect, type Member } from "./cluster.ts";
 import type { Deployment } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
+import { deployFromSecondState, emptyAllDisks, mountAnotherClustersDisks } from "./identity.ts";
 import type { Stack } from "./stack.ts";
 
 export interface Procedure<Kind extends Stack = Stack> {
@@ -29,6 +30,9 @@ export const procedures: readonly Procedure[] = [
   { name: "restore after a total loss", members: 3, run: restoreAfterTotalLoss },
   { name: "recover a lost quorum", members: 3, run: recoverQuorum },
   { name: "restore in place", members: 3, run: restoreInPlace },
+  { name: "all disks are empty", members: 3, run: emptyAllDisks },
+  { name: "another cluster's disk", members: 3, run: mountAnotherClustersDisks },
+  { name: "a second state", members: 3, run: deployFromSecondState },
   { name: "fill the store", members: 3, run: (deployment) => fillStore(deployment) },
 ];
 

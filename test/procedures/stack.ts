@@ -64,6 +64,12 @@ export abstract class Stack<Node extends Member = Member> extends Cluster<Node> 
   /** Kills all members, and starts them with their data, without Pulumi. */
   abstract restart(): Promise<void>;
 
+  /** Kills all members, and runs a shell script in the data directory of each. */
+  abstract editDisks(script: string): Promise<void>;
+
+  /** Starts the killed members as their supervisor would, and does not wait for them. */
+  abstract startMembers(): Promise<void>;
+
   /** Replaces a member whose disk was destroyed, as docs/runbooks/procedures/replace-node.md says. */
   abstract replace(lost: Node): Promise<void>;
 

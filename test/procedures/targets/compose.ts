@@ -76,13 +76,21 @@ class ComposeStack extends Stack {
     return ComposeStack.init(this.#docker, { project: this.project, name: "clone", options: this.options, members: 1 });
   }
 
-  async destroyDisks(members: readonly Member[]): Promise<void> {
+  destroyDisks(members: readonly Member[]): Promise<void> {
+    return this.editDisks("rm -rf ./* ./.[!.]*", members);
+  }
+
+  async editDisks(script: string, members = this.members): Promise<void> {
     const containers = members.map((member) => this.#getContainer(member));
     await this.#docker.docker("kill", ...containers);
     for (const container of containers) {
       const options = ["--rm", "--network", "none", "--volumes-from", container, "--workdir", "/var/lib/quorumkit"];
-      await this.#docker.docker("run", ...options, "--entrypoint", "sh", nodeImage, "-c", "rm -rf ./* ./.[!.]*");
+      await this.#docker.docker("run", ...options, "--entrypoint", "sh", nodeImage, "-c", script);
     }
+  }
+
+  async startMembers(): Promise<void> {
+    await this.#docker.docker("start", ...this.members.map((member) => this.#getContainer(member)));
   }
 
   findIncarnation(member: Member): Promise<string> {
@@ -90,9 +98,8 @@ class ComposeStack extends Stack {
   }
 
   async restart(): Promise<void> {
-    const containers = this.members.map((member) => this.#getContainer(member));
-    await this.#docker.docker("kill", ...containers);
-    await this.#docker.docker("start", ...containers);
+    await this.#docker.docker("kill", ...this.members.map((member) => this.#getContainer(member)));
+    await this.startMembers();
   }
 
   async replace(lost: Member): Promise<void> {

@@ -100,13 +100,21 @@ export class HostStack extends Stack {
     return this.list.find((each) => this.toNode(each).id === id)?.host ?? assert.fail(`${id} has no host`);
   }
 
-  async destroyDisks(members: readonly Member[]): Promise<void> {
-    const destroy = (member: Member) => {
+  destroyDisks(members: readonly Member[]): Promise<void> {
+    return this.editDisks("find . -mindepth 1 -delete", members);
+  }
+
+  async editDisks(script: string, members = this.members): Promise<void> {
+    const edit = (member: Member) => {
       const unit = `quorumkit-${member.id}`;
-      const script = `systemctl kill --signal=KILL ${unit}; systemctl stop ${unit}; find ${dataDirectory} -mindepth 1 -delete`;
-      return this.getHost(member).run(script);
+      const kill = `systemctl kill --signal=KILL ${unit}; systemctl stop ${unit}`;
+      return this.getHost(member).run(`${kill}; cd ${dataDirectory} && { ${script}; }`);
     };
-    await Promise.all(members.map(destroy));
+    await Promise.all(members.map(edit));
+  }
+
+  async startMembers(members = this.members): Promise<void> {
+    await Promise.all(members.map((member) => this.getHost(member).run(`systemctl start quorumkit-${member.id}`)));
   }
 
   findIncarnation(member: Member): Promise<string> {
@@ -120,7 +128,7 @@ export class HostStack extends Stack {
 
   /** A member with an empty disk rejoins automatically. */
   async replace(lost: Member): Promise<void> {
-    await this.getHost(lost).run(`systemctl start quorumkit-${lost.id}`);
+    await this.startMembers([lost]);
     await this.waitUntilRejoined(lost);
   }
 

@@ -6,7 +6,6 @@ import { tryRun } from "../../support/command.ts";
 import type { KubernetesClient } from "../../support/kubernetes/client.ts";
 import { getAddresses } from "../../support/kubernetes/network.ts";
 import { provideKubernetes } from "../../support/kubernetes/shared.ts";
-import { findCommands } from "../../support/markdown.ts";
 import type { Changes } from "../../support/pulumi-project.ts";
 import { readStackCluster } from "../../support/stack-files.ts";
 import type { Client } from "../../workloads/fixture.ts";
@@ -48,8 +47,6 @@ let lastAddress = 255;
 export class KubernetesStack extends Stack {
   readonly #kubernetes: KubernetesClient;
   #address: string | undefined;
-  /** If all disks are lost, the pods restart as an empty cluster. Clients must not write to it before the restore. */
-  #isLost = false;
 
   private constructor(kubernetes: KubernetesClient, settings: StackSettings) {
     super(settings);
@@ -88,7 +85,7 @@ export class KubernetesStack extends Stack {
   }
 
   override get clients(): Client[] {
-    return this.#address === undefined || this.#isLost ? [] : [connect({ url: this.#address })];
+    return this.#address === undefined ? [] : [connect({ url: this.#address })];
   }
 
   protected resize(members: number): Promise<Changes> {
@@ -105,7 +102,6 @@ export class KubernetesStack extends Stack {
     await super.deploy(commands);
     await this.#exposeMembers();
     this.#address = (await this.project.run("pulumi", "stack", "output", "address", "--stack", this.name)).trim();
-    this.#isLost = false;
   }
 
   /** Gives each member an address that this host reaches, and that survives the replacement of its pod. */
@@ -142,7 +138,7 @@ export class KubernetesStack extends Stack {
   }
 
   /** Deletes pods without a graceful shutdown: a stopped process ignores SIGTERM, so the kubelet kills it. */
-  async #crash(members: readonly Member[]): Promise<void> {
+  async #crash(members: readonly Member[], meanwhile?: () => Promise<void>): Promise<void> {
     const pods = members.map(({ id }) => id);
     const listed = await this.kubectl(
       "get",
@@ -160,14 +156,36 @@ export class KubernetesStack extends Stack {
     assert.ok(pids.length > 0, `${pods.join(", ")} have no processes`);
     // A short-lived process may have exited meanwhile.
     await tryRun("kill", ["-STOP", ...pids]);
+    await meanwhile?.();
     await this.kubectl("delete", "pods", ...pods, "--grace-period=1");
   }
 
   /** The StatefulSet restarts the members at once, on new volumes. */
   async destroyDisks(members: readonly Member[]): Promise<void> {
-    this.#isLost = members.length === this.members.length;
     await this.kubectl("delete", "pvc", ...members.map(({ id }) => `data-${id}`), "--wait=false");
     await this.#crash(members);
+  }
+
+  /** A process that is started after the others were stopped still runs. */
+  editDisks(script: string): Promise<void> {
+    return this.#crash(this.members, async () => {
+      for (const { id } of this.members)
+        await this.kubectl(
+          "exec",
+          id,
+          "--container",
+          "node",
+          "--",
+          "sh",
+          "-c",
+          `cd /var/lib/quorumkit && { ${script}; }`,
+        );
+    });
+  }
+
+  /** The StatefulSet has done that. */
+  startMembers(): Promise<void> {
+    return Promise.resolve();
   }
 
   findIncarnation({ id }: Member): Promise<string> {
@@ -181,16 +199,6 @@ export class KubernetesStack extends Stack {
   /** A member with an empty volume rejoins automatically. */
   replace(lost: Member): Promise<void> {
     return this.waitUntilRejoined(lost);
-  }
-
-  override async restoreAfterTotalLoss(from: string): Promise<void> {
-    await this.restoreFrom(from, findCommands("restore", "pulumi destroy --stack prod"));
-    await this.saveBackupPassword();
-  }
-
-  override async restoreInPlace(restorePoint?: string): Promise<void> {
-    await super.restoreInPlace(restorePoint);
-    this.#isLost = false;
   }
 
   protected async readLogs(): Promise<Map<string, string>> {

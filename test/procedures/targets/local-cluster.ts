@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { findCommands, readSteps } from "../../support/markdown.ts";
 import { freePortBlock } from "../../support/ports.ts";
 import type { Changes } from "../../support/pulumi-project.ts";
@@ -78,6 +78,16 @@ export class LocalStack extends Stack<ProcessMember> {
 
   destroyDisks(members: readonly ProcessMember[]): Promise<void> {
     return destroyDisks(members);
+  }
+
+  async editDisks(script: string): Promise<void> {
+    await crash(this.members);
+    for (const { dataDirectory } of this.members) await this.shell(`cd ${dataDirectory}\n${script}`);
+  }
+
+  async startMembers(): Promise<void> {
+    for (const { file } of this.members)
+      await this.shell(`setsid -f quorumkit-node start --config ${file} >> ${dirname(file)}/node.log 2>&1`);
   }
 
   async findIncarnation(member: ProcessMember): Promise<string> {
