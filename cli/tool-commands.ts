@@ -43,14 +43,15 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
 
   withConfirmation(withStack(program.command("stop")))
     .description(
-      "Run `pulumi destroy` for a stack. Node data is kept unless the stack was deployed with keep_data: false.",
+      "Run `pulumi destroy` for a stack. The data and the generated keys are kept unless the stack was deployed with keep_data: false.",
     )
-    .action(({ stack, yes }: ConfirmOptions) =>
+    .option("--delete-keys", "also delete the keys and the record of the data, so that the state is empty", false)
+    .action(({ stack, yes, deleteKeys }: ConfirmOptions & { deleteKeys: boolean }) =>
       printResult(async () => {
         const { stopStack } = await script("stack.mjs");
         const project = await requireProject(directory);
         await ensureProvider(warn);
-        return stopStack({ project, stack, yes, start: formatCommand("start", stack) });
+        return stopStack({ project, stack, yes, deleteKeys, start: formatCommand("start", stack) });
       }),
     );
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync } from "node:fs";
-import { mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, realpath, rm, writeFile, rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -93,6 +93,25 @@ test("stop does not ask if the deployed state keeps the data, regardless of the 
   assert.equal(code, 0, text);
   assertIncludes(text, `Stack test is down. Its data is kept in ${data}.`);
   assert.deepEqual([await nodes(), existsSync(data)], [[], true]);
+});
+
+test("the keys survive stop and start, and data that has gone meanwhile is missed", async () => {
+  const readKeys = async () => {
+    const { resources } = (await stack.exportStack()).deployment as { resources: { type: string; outputs: object }[] };
+    return resources.filter(({ type }) => type.startsWith("quorumkit:security:")).map(({ outputs }) => outputs);
+  };
+  const keys = await readKeys();
+  assert.equal(keys.length, 3);
+  assertIncludes((await withoutTerminal("stop")).stdout, "has only its keys: nothing to stop");
+  await writeProgram(singleNode(true));
+  await rename(data, `${data}.unmounted`);
+  assertIncludes((await withoutTerminal("start", 1)).stdout, "the data of cluster orders is missing");
+  await rename(`${data}.unmounted`, data);
+  await withoutTerminal("start");
+  assert.deepEqual(await readKeys(), keys);
+  assert.equal((await onTerminal("stop --delete-keys")).code, 0);
+  assert.deepEqual(await readKeys(), []);
+  await writeProgram(singleNode(false));
 });
 
 test("no, Enter, Ctrl-C and Ctrl-D change nothing", async () => {

@@ -44,7 +44,7 @@ export function describeStopped(stack, planned, start, exists = existsSync) {
   const isDown = unknown.length + unmanaged.length === 0;
   const headline = isDown
     ? style("green", `Stack ${stack} is down.`, process.stdout)
-    : style("yellow", `The state of stack ${stack} is empty now.`, process.stdout);
+    : style("yellow", `Stack ${stack} may not be down.`, process.stdout);
   const again = `Start again: ${start}`;
   if (!isDown || isDestructive(impact)) return [headline, ...describeImpact(impact, "done"), again].join("\n");
   if (kept.length === 1) return `${headline} Its data is kept in ${kept[0]}. ${again}`;

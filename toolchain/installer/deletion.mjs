@@ -5,7 +5,8 @@ import { storedData } from "./stored-data.mjs";
 /**
  * @typedef {import("./stored-data.mjs").StoredData} StoredData
  * @typedef {import("./stored-data.mjs").Resource & { urn: string, id?: string, parent?: string, custom?: boolean,
- * external?: boolean, protect?: boolean, retainOnDelete?: boolean, deletedWith?: string, delete?: boolean }} StateResource
+ * external?: boolean, protect?: boolean, retainOnDelete?: boolean, deletedWith?: string, delete?: boolean,
+ * dependencies?: string[], provider?: string }} StateResource
  *
  * @typedef {object} Impact
  * @property {{ location: string, directory?: string, advice?: string }[]} deleted

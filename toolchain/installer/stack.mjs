@@ -8,6 +8,7 @@ import { confirm } from "./confirm.mjs";
 import { describeImpact, describeStop, describeStopped, section } from "./deletion-report.mjs";
 import { assessDeletion, describeResource, isDestructive, isManaged, parseUrn } from "./deletion.mjs";
 import { toolEnvironment } from "./environment.mjs";
+import { describeKeys, selectKeptResources } from "./kept-keys.mjs";
 import { findOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture, runInForeground } from "./process.mjs";
@@ -52,11 +53,11 @@ export async function startStack({ project, stack, stop, pulumiCommand, json = f
 }
 
 /**
- * Runs `pulumi destroy`, and reports what happened to the data.
- * @param {ConfirmableRequest & { start: string }} request `start` is the command that deploys the stack again
+ * Runs `pulumi destroy`, and reports what happened to the data. A cluster that keeps its data keeps its keys in the state.
+ * @param {ConfirmableRequest & { start: string, deleteKeys?: boolean }} request `start` is the command that deploys the stack again
  * @returns {Promise<string>} the report to print
  */
-export async function stopStack({ project, stack, start, yes = false }) {
+export async function stopStack({ project, stack, start, yes = false, deleteKeys = false }) {
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack);
   if (select.code !== 0 && /no stack named/.test(select.stderr)) {
@@ -65,8 +66,12 @@ export async function stopStack({ project, stack, start, yes = false }) {
   if (select.code !== 0) throw new Problem(`Selecting stack "${stack}"`, select.stderr.trim(), []);
   const step = `Stopping stack "${stack}"`;
   const state = await readState(pulumi, stack);
-  const { resources, pending } = state;
-  if (resources.length + pending.length === 0) return `Stack ${stack} has no resources: nothing to stop.`;
+  const { pending } = state;
+  const kept = deleteKeys ? new Set() : selectKeptResources(state.resources);
+  const isDeleted = (/** @type {StateResource} */ { urn }) => !kept.has(urn);
+  const resources = state.resources.filter(isDeleted);
+  if (resources.length + pending.length === 0)
+    return `Stack ${stack} has ${kept.size === 0 ? "no resources" : "only its keys"}: nothing to stop.`;
   // Pulumi fails only when it reaches a protected resource, after it has deleted others.
   const protectedResources = resources.filter(({ protect }) => protect).map(describeResource);
   if (protectedResources.length > 0) {
@@ -84,9 +89,16 @@ export async function stopStack({ project, stack, start, yes = false }) {
     ...pending.map((each) => `An interrupted update may have left ${describeResource(each)} behind.`),
   );
   if (isDestructive(impact)) await confirmOrAbort(pulumi, stack, state, describeImpact(impact, "planned"), yes);
-  const code = await runPulumi(pulumi, "destroy", stack);
-  const remaining = (await readState(pulumi, stack)).resources;
-  if (code === 0 && remaining.length === 0) return `\n${describeStopped(stack, impact, start)}`;
+  const code = await runPulumi(
+    pulumi,
+    "destroy",
+    stack,
+    false,
+    [...kept].flatMap((urn) => ["--exclude", urn]),
+  );
+  const remaining = (await readState(pulumi, stack)).resources.filter(isDeleted);
+  if (code === 0 && remaining.length === 0)
+    return `\n${describeStopped(stack, impact, start)}${describeKeys(state.resources, kept, deleteKeys)}`;
   const reason = [
     `\`pulumi destroy\` exited with code ${code}. Data that was to be deleted may be gone already.`,
     ...section("These resources remain:", remaining.filter(isManaged).map(describeResource)),
