@@ -77,14 +77,14 @@ export function describeMissingData(cluster: string, identity: string, hasRestor
     : `2. restore a backup (set restore.from); 3. to start empty, ${consent}`;
   return (
     `the data of cluster ${cluster} is missing: no member has it, so the cluster serves nothing. ` +
-    `Fix, and then run pulumi up: 1. bring the disks or volumes back; ${ways}. See docs/restore.md`
+    `Fix, and then run pulumi up --refresh: 1. bring the disks or volumes back; ${ways}. See docs/restore.md`
   );
 }
 
 export function describeForeignData(member: string, found: string, identity: string): string {
   return (
     `${member} has the data of a different cluster or an outdated copy (${found} instead of ${identity}), and does not serve it. ` +
-    "Fix, and then run pulumi up: 1. bring the right disk or volume back; 2. give the member an empty one, which the other members or a restore fill; " +
+    "Fix, and then run pulumi up --refresh: 1. bring the right disk or volume back; 2. give the member an empty one, which the other members or a restore fill; " +
     `3. if no member has the right data, and the cluster is to continue with this, set target.accept_data_loss to ${identity}`
   );
 }

@@ -204,7 +204,7 @@ test("up bootstraps a three-member cluster and outputs how to use it", async () 
 test("a second up changes nothing", async () => {
   const before = await pids(3);
   const { summary } = await stack.up({ color: "never" });
-  assert.deepEqual(summary.resourceChanges, { same: 13 });
+  assert.deepEqual(summary.resourceChanges, { same: 15 });
   assert.deepEqual(await pids(3), before);
 });
 

@@ -92,7 +92,7 @@ test("up creates three nodes, each with its own Ollama", async (t) => {
 test("a second up changes nothing", async () => {
   const pids = await Promise.all(ids.map(findOllamaPid));
   const { summary } = await stack.up({ color: "never" });
-  assert.deepEqual(summary.resourceChanges, { same: 14 });
+  assert.deepEqual(summary.resourceChanges, { same: 16 });
   assert.deepEqual(await Promise.all(ids.map(findOllamaPid)), pids);
 });
 

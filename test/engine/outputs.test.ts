@@ -81,7 +81,7 @@ test("a resource that uses the address depends on the node", async () => {
 test("all outputs are known in later previews, including after an in-place change", async () => {
   const outputNames = (text: string) => Object.keys(parseOutputs(text)).filter((name) => name !== "health");
   const unchanged = await stack.preview({ color: "never" });
-  assert.deepEqual(unchanged.changeSummary, { same: 9 });
+  assert.deepEqual(unchanged.changeSummary, { same: 11 });
   assert.deepEqual(outputNames(unchanged.stdout), []);
   await stack.setConfig("logLevel", { value: "debug" });
   const { stdout } = await stack.preview({ color: "never" });

@@ -118,7 +118,7 @@ test("up starts a node that is ready, and exports how to reach it", async () => 
 test("a second up changes nothing", async () => {
   const { pid } = await node();
   const { summary } = await stack.up({ color: "never" });
-  assert.deepEqual(summary.resourceChanges, { same: 9 });
+  assert.deepEqual(summary.resourceChanges, { same: 11 });
   assert.equal((await node()).pid, pid);
 });
 

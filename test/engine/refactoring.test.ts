@@ -87,11 +87,11 @@ test("an aliased rename, a stack rename and a different account leave the node u
   await put("a");
   const pid = await nodeWith("a");
   await write({ name: "orders-db", options: '{ aliases: [{ name: "orders" }] }' });
-  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 8 });
+  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 10 });
   await stack.rename({ stackName: "renamed" });
-  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 7, update: 1 });
+  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 8, update: 2 });
   stack.workspace.envVars["XDG_STATE_HOME"] = join(folder.path, "account");
-  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 8 });
+  assert.deepEqual((await stack.up()).summary.resourceChanges, { same: 10 });
   assert.equal(await nodeWith("a"), pid);
   assert.ok(!existsSync(join(folder.path, "account")));
   stack.workspace.envVars["XDG_STATE_HOME"] = join(folder.path, "state");
@@ -115,7 +115,7 @@ test("a node keeps running after a forced replacement of its resource", async ()
   const pid = await nodeWith("a", "b");
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const children = deployment.resources.filter(({ urn }) => urn.includes("SingleNode$")).map(({ urn }) => urn);
-  assert.equal(children.length, 6);
+  assert.equal(children.length, 8);
   await stack.up({ replace: children });
   assert.equal(await nodeWith("a", "b"), pid);
 });

@@ -8,7 +8,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
 import { freePortBlock } from "../support/ports.ts";
-import { until } from "../support/until.ts";
 
 const cloneHeading = "Recover deleted keys without an outage";
 
@@ -80,21 +79,17 @@ test("disaster recovery on processes", async (t) => {
     }
   });
 
-  await t.test("an empty cluster leaves the backups untouched, warns, and is replaced by the restore", async () => {
+  await t.test("an empty cluster is refused because of its backups, and the advised restore works", async () => {
     const before = await objects();
     await scenario.write("prod", "Processes", changes);
-    const { text } = await project.pulumi("up", "--stack", "prod", "--yes");
+    const { code, text } = await project.pulumi("up", "--stack", "prod", "--yes", "--skip-preview");
+    assert.notEqual(code, 0, text);
     assert.match(text, /contains the backups of an earlier cluster.*restore\.from.*backup\.storage\.prefix/s);
-    for (const url of addresses) {
-      await until(`${url} reports the conflict`, 90_000, async () => {
-        const health = (await (await fetch(`${url}/api/v1/health`)).json()) as { status: string; reasons: string[] };
-        return (health.status === "degraded" && health.reasons.join().includes("another timeline")) || undefined;
-      });
-    }
-    assert.match(await (await fetch(`http://127.0.0.1:${base + 1}/metrics`)).text(), /backup_timeline_conflict 1/);
-    assert.match((await project.pulumi("preview", "--stack", "prod")).text, /holds another timeline/);
+    assert.ok(!existsSync(home(1)));
     assert.deepEqual(await objects(), before);
-    await scenario.runSection("If an empty cluster is already running");
+    await scenario.write("prod", "Processes", { ...changes, restore: { from: "s3://acme-backups/orders", password } });
+    const restored = await project.pulumi("up", "--stack", "prod", "--yes", "--skip-preview");
+    assert.equal(restored.code, 0, restored.text);
     await scenario.assertAllKeys(address);
   });
 

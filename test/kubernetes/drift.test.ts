@@ -169,7 +169,7 @@ test("a plain up fails on deleted objects, with the command that recreates them"
 
 test("a deleted namespace fails an up, but not a destroy", async () => {
   await kubernetes.kubectl("delete", "namespace", "orders");
-  assert.match(await fail("up", "--yes"), /Namespace orders was deleted outside Pulumi/);
+  for (const flags of [[], ["--refresh"]]) assert.match(await fail("up", "--yes", ...flags), /bring .* back.*restore/s);
   const { code, text } = await stack.project.pulumi("destroy", "--yes", "--stack", "prod-us-west");
   assert.equal(code, 0, text);
 });

@@ -312,7 +312,9 @@ test("a unit keeps running after a forced replacement of its resource", async ()
 });
 
 test("a different host is rejected, because the node would start empty there", async () => {
-  const text = await failingUp({ systemd: { host: "other.invalid" } });
+  await project.write(name, cluster({ systemd: { host: "other.invalid" } }));
+  const { code, text } = await project.pulumi("preview", "--stack", name);
+  assert.notEqual(code, 0, text);
   assert.match(
     text,
     /host cannot change from \S+ to other\.invalid in place: the data of orders-1 is in \/var\/lib\/coord/,

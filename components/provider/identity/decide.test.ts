@@ -26,7 +26,16 @@ function members(...disks: string[]): MemberFacts[] {
 
 function decide(request: Partial<IdentityRequest>) {
   const random = "a".repeat(12) + "b".repeat(12);
-  const defaults = { cluster: "orders", state, records: [record()], members: [], mayBeElsewhere: false, random };
+  const deployer = record().owner;
+  const defaults = {
+    cluster: "orders",
+    deployer,
+    state,
+    records: [record()],
+    members: [],
+    mayBeElsewhere: false,
+    random,
+  };
   return decideIdentity({ ...defaults, ...request });
 }
 
@@ -113,4 +122,12 @@ test("another state is refused until it takes over, which keeps the identity and
   assert.deepEqual(decide({ ...running, state: undefined, takeOver: "owner-01" }), { ...unchanged, owner: newOwner });
   assert.match(refuse({ ...running, records: [record({ owner: "owner-02" })], takeOver: "owner-01" }), /to owner-02:/);
   assert.match(refuse({ members: empty, state: undefined, takeOver: "owner-01" }), /is missing/);
+});
+
+test("a component that is renamed without an alias adopts its cluster, but not from another stack or laptop", () => {
+  const renamed = { urn: "urn:pulumi:prod::shop::type::renamed", user: "ops@laptop" };
+  const request = { members: members("data-old"), state: undefined };
+  assert.deepEqual(decide({ ...request, deployer: renamed }), { ...unchanged, owner: newOwner });
+  for (const change of [{ user: "ops@other" }, { urn: "urn:pulumi:staging::shop::type::renamed" }])
+    assert.match(refuse({ ...request, deployer: { ...renamed, ...change } }), /take_over/);
 });

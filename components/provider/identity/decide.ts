@@ -11,6 +11,8 @@ import type { MemberFacts } from "./members.ts";
 
 export interface IdentityRequest {
   cluster: string;
+  /** The resource, and the user and host that run the update. */
+  deployer: Pick<DeploymentRecord["owner"], "urn" | "user">;
   /** The key of the `restore` option. */
   restore?: string | undefined;
   acceptDataLoss?: string | undefined;
@@ -42,7 +44,7 @@ export function decideIdentity(request: IdentityRequest): IdentityDecision | { r
   const isOwner = records.some(({ owner }) => owner.id === state?.owner);
   const foreign = isOwner ? undefined : records[0];
   const mayHaveData = members.some(({ data }) => data !== "none");
-  if (foreign !== undefined && mayHaveData && request.takeOver !== foreign.owner.id)
+  if (foreign !== undefined && mayHaveData && !mayAdopt(request, foreign))
     return { refusal: describeOwner(request.cluster, foreign) };
 
   // A former owner's state must not count as the owner again.
@@ -55,6 +57,18 @@ export function decideIdentity(request: IdentityRequest): IdentityDecision | { r
   if ("refusal" in decision) return decision;
   const refusal = findForeignData(request, decision) ?? findMissingData(request, decision);
   return refusal === undefined ? { ...decision, owner } : { refusal };
+}
+
+/** A component that is renamed or wrapped without an alias is a new resource of the same stack. */
+function mayAdopt({ takeOver, deployer, state }: IdentityRequest, { owner }: DeploymentRecord): boolean {
+  const isSameStack = deployer.user === owner.user && getStack(deployer.urn) === getStack(owner.urn);
+  return takeOver === owner.id || (state === undefined && isSameStack && deployer.urn !== owner.urn);
+}
+
+/** Returns `<project>/<stack>`. */
+function getStack(urn: string): string {
+  const [stack = "", project = ""] = urn.replace(/^urn:pulumi:/, "").split("::");
+  return `${project}/${stack}`;
 }
 
 type DataDecision = Omit<IdentityDecision, "owner">;
@@ -113,9 +127,8 @@ function getRecordedIdentity({ identity, permit, isGranted }: DataDecision): str
 }
 
 function describeOwner(cluster: string, { owner: { id, urn, user, since } }: DeploymentRecord): string {
-  const [stack, project] = urn.replace(/^urn:pulumi:/, "").split("::");
   return (
-    `cluster ${cluster} belongs to a different Pulumi state or component: ${user} deployed it at ${since}, from the stack ${project ?? ""}/${stack ?? ""}. ` +
+    `cluster ${cluster} belongs to a different Pulumi state or component: ${user} deployed it at ${since}, from the stack ${getStack(urn)}. ` +
     "Fix: use that state (pulumi login, or pulumi stack import). If the component was renamed or moved, add an alias for its old URN. " +
     `To take the cluster over, set target.take_over to ${id}: its data stays, but its generated CA, tokens, API keys and backup password are replaced`
   );

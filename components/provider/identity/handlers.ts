@@ -50,6 +50,7 @@ export function clusterIdentity(open: OpenMembers): Handler {
       if ((unknowns?.size ?? 0) > 0) return [];
       const recorded = recordedInputs.get(urn);
       const decision = await decide(open, context, recorded, news);
+      if (decision === undefined) return [];
       if ("refusal" in decision) return [{ property: "", reason: decision.refusal }];
       const { identity, owner, permit, isGranted } = decision;
       const grant = isGranted ? identity : (inputSchema.safeParse(recorded).data?.grant ?? owner);
@@ -74,7 +75,7 @@ export function clusterIdentity(open: OpenMembers): Handler {
       const { identity, owner: id, permit } = computedInputs.parse(inputs);
       const files = open(inputs.members, signal).records;
       const existing = (await readRecords(files)).find((record) => record?.owner.id === id);
-      const owner = existing?.owner ?? { id, urn, user: describeUser(), since: new Date().toISOString() };
+      const owner = { id, user: describeUser(), since: new Date().toISOString(), ...existing?.owner, urn };
       await writeRecords(files, { identity, owner, permit });
       return { ...inputs, permit: undefined };
     },
@@ -86,20 +87,26 @@ export function clusterIdentity(open: OpenMembers): Handler {
   });
 }
 
+/** Returns undefined if the members have moved to a place that cannot be inspected. */
 async function decide(
   open: OpenMembers,
-  { signal, randomSeed }: Context,
+  { urn, signal, randomSeed }: Context,
   olds: Properties | undefined,
   news: Properties,
-): Promise<IdentityDecision | { refusal: string }> {
+): Promise<IdentityDecision | { refusal: string } | undefined> {
   const inputs = readInputs(clusterIdentityInputs, news);
   const before = olds && readInputs(inputSchema.extend(computedInputs.shape), olds);
   const { inspect, records, locations } = open(inputs.members, signal);
   // If all locations change, the nodes' own checks reject that, and name the option.
   const isMoved = before && !open(before.members, signal).locations.some((location) => locations.includes(location));
-  const [members, found] = await Promise.all([inspect(), readRecords(records)]);
+  const observed = await Promise.all([inspect(), readRecords(records)]).catch((error: unknown) => {
+    if (isMoved !== true) throw error;
+  });
+  if (observed === undefined) return undefined;
+  const [members, found] = observed;
   return decideIdentity({
     ...inputs,
+    deployer: { urn, user: describeUser() },
     state: before,
     members,
     records: found.filter((record) => record !== undefined),

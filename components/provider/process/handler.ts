@@ -3,6 +3,7 @@ import { lstat, realpath, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
+import { recordFile } from "@quorumkit/schema/internal/identity.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { nodeProcessInputs, nodeProcessOutputs } from "../../resources/host/inputs/nodes.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
@@ -123,7 +124,11 @@ export function nodeProcess(): Handler {
       }
       const inputs = readInputs(nodeProcessInputs, old);
       for (const identity of await findNodes(id)) await stopNode(identity, parseDuration(inputs.stopTimeout));
-      if (!inputs.keepData) await removeData(getComparableConfig(inputs).storage.dataDir, id);
+      if (!inputs.keepData) {
+        await removeData(getComparableConfig(inputs).storage.dataDir, id);
+        // A replacement would miss the data.
+        await rm(join(dirname(id), recordFile), { force: true });
+      }
       await rm(id, { force: true });
       await rm(getProcessFiles(id).errorFile, { force: true });
       await rm(getProcessFiles(id).programsFile, { force: true });

@@ -1,6 +1,7 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { join } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { recordFile } from "@quorumkit/schema/internal/identity.ts";
 import { admissionFile, nodeUnitInputs, nodeUnitOutputs } from "../../resources/host/inputs/nodes.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { commandFile, configFileName, getNodeBinary, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
@@ -129,7 +130,9 @@ export function nodeUnit(listed: ListedHosts = new Map()): Handler {
 }
 
 function removeNode(inputs: NodeUnitInputs, id: string, data?: string): Promise<void> {
-  return removeUnit(inputs, id, [configFileName, commandFile, admissionFile, ...Object.keys(inputs.files ?? {})], data);
+  const files = [configFileName, commandFile, admissionFile, ...Object.keys(inputs.files ?? {})];
+  // With the record, a replacement would miss the deleted data.
+  return removeUnit(inputs, id, data === undefined ? files : [...files, recordFile], data);
 }
 
 /** Queries a node from the unit's host. */

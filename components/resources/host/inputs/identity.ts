@@ -7,6 +7,8 @@ export const clusterIdentityInputs = defineInputs({
   /** Name of the cluster. */
   cluster: z.string().min(1),
   members: memberStorageSchema,
+  /** The name of the stack. The records name it, so they are written again if it is renamed. */
+  stack: z.string(),
   /** A checksum of what the option `restore` selects, if it is set. */
   restore: z.string().optional(),
   /** The option `target.acceptDataLoss`. */
