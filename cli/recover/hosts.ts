@@ -1,6 +1,4 @@
 /** Recovery operations on Linux hosts, through SSH and systemd. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { shellQuote } from "@quorumkit/schema";
 import {
   commandFile,
@@ -8,7 +6,8 @@ import {
   unitConfigDirectory,
   unitName,
 } from "@quorumkit/components/internal/plan/systemd-unit.ts";
-import { buildSshArguments, runRemote, runRemoteOrThrow } from "@quorumkit/components/internal/provider/unit/ssh.ts";
+import { runRemoteOrThrow, startRemote, UnreachableError } from "@quorumkit/components/internal/provider/unit/ssh.ts";
+import { formatIfActive } from "@quorumkit/components/internal/provider/unit/unit-state.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
 import type { HostsCluster } from "./stack-state.ts";
 
@@ -47,12 +46,9 @@ export function hostsPlatform({ nodes, leaving }: HostsCluster, { signal }: Wait
       "--config",
       `${directory}/${configFileName}`,
     ];
-    const sshArguments = buildSshArguments(getHost(member), words.map(shellQuote).join(" "));
-    const child = spawn("ssh", sshArguments, { stdio: ["ignore", "pipe", "pipe"], signal });
-    child.stdout.setEncoding("utf8").on("data", output.stdout);
-    child.stderr.setEncoding("utf8").on("data", output.stderr);
-    const [code] = (await once(child, "close")) as [number | null];
-    return code ?? 1;
+    const { ssh, exited } = startRemote(getHost(member), words.map(shellQuote).join(" "), output, { signal });
+    ssh.stdin.end();
+    return exited;
   };
 
   return {
@@ -62,7 +58,15 @@ export function hostsPlatform({ nodes, leaving }: HostsCluster, { signal }: Wait
       // A member that cannot be stopped could take part in the old cluster later.
       await onAll(requireUnit);
       for (const { id, ssh } of leaving) {
-        if ((await runRemote(ssh, systemctl(id, "is-active"), undefined, signal)).code !== 0) continue;
+        const script = formatIfActive(id, "echo active");
+        const state = await runRemoteOrThrow(ssh, `checking ${id}`, script, undefined, signal).catch(
+          (error: unknown) => {
+            // A host that has left the list is usually lost.
+            if (error instanceof UnreachableError) return "";
+            throw error;
+          },
+        );
+        if (state === "") continue;
         throw new Error(
           `${id} is no longer listed, but it still runs on ${ssh.host} and may have the newest data. ` +
             "List it again and run `pulumi up`, or stop its unit to give up its data.",

@@ -44,14 +44,15 @@ test("a state without a token owns an unclaimed directory", async () => {
   assert.equal(await ownsDirectory(directory, undefined), false);
 });
 
-test("treats an unreadable record as another resource's", async () => {
+test("a corrupted record is an error until it is deleted", async () => {
   const token = await claimDirectory(directory, "urn");
   for (const text of ["", "{}", "null", '{"token":']) {
     await writeFile(join(directory, ownerFile), text);
-    assert.equal(await ownsDirectory(directory, token), false, text);
-    assert.equal(await ownsDirectory(directory, undefined), false, text);
-    assert.equal(await readOwner(directory), undefined, text);
+    await assert.rejects(ownsDirectory(directory, token), /orders\/owner\.json is corrupted.*delete the record/, text);
+    await assert.rejects(ensureClaim(directory, "urn", token), /is corrupted/, text);
   }
+  await rm(join(directory, ownerFile));
+  assert.equal(await ownsDirectory(directory, token), true);
 });
 
 test("the record is private, and is removed when the directory is released", async () => {

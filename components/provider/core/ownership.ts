@@ -39,14 +39,16 @@ export function createOwnerRecord(urn: string): { text: string; token: string } 
 /**
  * Returns whether the resource with this token still owns the directory. The token is undefined in states that predate
  * tokens. If there is no record, no other resource has claimed the directory.
+ * @throws if the record is corrupted
  */
 export async function ownsDirectory(directory: string, token: unknown): Promise<boolean> {
-  return isOwnedBy(await readIfExists(join(directory, ownerFile)), token);
+  const owner = await readOwner(directory);
+  return owner === undefined || owner.token === token;
 }
 
 /** Like `ownsDirectory`, for the text of a record. */
 export function isOwnedBy(text: string | undefined, token: unknown): boolean {
-  return text === undefined || (token !== undefined && parseOwner(text)?.token === token);
+  return text === undefined || parseOwner(text)?.token === token;
 }
 
 /**
@@ -71,14 +73,24 @@ export async function releaseDirectory(directory: string): Promise<void> {
   await rm(join(directory, ownerFile), { force: true });
 }
 
-/** Returns undefined if there is no readable record. */
+/**
+ * Returns undefined if there is no record.
+ * @throws if the record is corrupted
+ */
 export async function readOwner(directory: string): Promise<OwnerRecord | undefined> {
-  return parseOwner(await readIfExists(join(directory, ownerFile)));
+  const path = join(directory, ownerFile);
+  return parseOwner(await readIfExists(path), path);
 }
 
-/** Returns undefined if the record is missing or invalid. */
-export function parseOwner(text = ""): OwnerRecord | undefined {
-  return ownerSchema.safeParse(parseJson(text)).data;
+/** Like `readOwner`, for the text of a record. The error names `location`. */
+export function parseOwner(text: string | undefined, location = ownerFile): OwnerRecord | undefined {
+  if (text === undefined) return undefined;
+  const owner = ownerSchema.safeParse(parseJson(text)).data;
+  if (owner !== undefined) return owner;
+  throw new Error(
+    `the owner record ${location} is corrupted, so it is unknown which stack manages the files beside it. ` +
+      "Fix: if this stack does, delete the record and run the command again",
+  );
 }
 
 /**

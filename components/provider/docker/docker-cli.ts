@@ -21,7 +21,11 @@ export async function inspectContainer(
 /** Returns undefined if the container does not exist. */
 export async function containerState(ref: ContainerRef): Promise<"running" | "stopped" | undefined> {
   const state = await inspectContainer(ref, "{{.State.Running}} {{.State.Restarting}}");
-  return state === undefined ? undefined : state === "true false" ? "running" : "stopped";
+  if (state === undefined) return undefined;
+  if (!/^(?:true|false) (?:true|false)$/.test(state)) {
+    throw new Error(`docker inspect ${ref.container} on ${ref.dockerHost} gave unexpected output: ${state}`);
+  }
+  return state === "true false" ? "running" : "stopped";
 }
 
 export interface ContainerHealth {

@@ -118,9 +118,10 @@ function identifyLinux(pid: number): ProcessIdentity | undefined {
 function readProc(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
-  } catch {
+  } catch (error) {
     // The process has exited since it was listed, or belongs to another user.
-    return undefined;
+    if (["ENOENT", "ESRCH", "EACCES", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+    throw error;
   }
 }
 
@@ -138,7 +139,10 @@ async function listPosix(): Promise<ProcessEntry[]> {
     maxBuffer: 64 * 1024 * 1024,
     env: { ...process.env, LC_ALL: "C" },
   });
-  return parsePs(stdout);
+  const processes = parsePs(stdout);
+  // The list has at least this process.
+  if (processes.length === 0) throw new Error(`ps gave unexpected output: ${stdout.slice(0, 200)}`);
+  return processes;
 }
 
 /** Parses the output of `ps -axww -o pid=,stat=,lstart=,command=`. */

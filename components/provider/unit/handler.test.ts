@@ -13,10 +13,11 @@ const handler = nodeUnit();
 const commands = {
   ssh: `for command; do :; done
 relocate() { sed "s|/etc/|$HOST_ROOT/etc/|g; s|/opt/|$HOST_ROOT/opt/|g; s|/var/lib/|$HOST_ROOT/var/lib/|g"; }
-case "$command" in *"sh -eus"*) relocate | sh -eus; exit ;; esac
-exec sh -c "$(printf %s "$command" | relocate)"`,
+printf Welcome; trap 'echo Goodbye' EXIT
+case "$command" in *"sh -eus"*) relocate | sh -c "$command"; exit ;; esac
+sh -c "$(printf %s "$command" | relocate)"`,
   systemctl: `case "$*" in
-  is-active*) [ -f "$HOST_ROOT/active" ] && echo active ;;
+  is-active*) [ -f "$HOST_ROOT/active" ] && echo active || echo inactive ;;
   *restart*) touch "$HOST_ROOT/active" ;;
   disable*) rm -f "$HOST_ROOT/active" ;;
   show*) echo ActiveState=activating; echo NRestarts=3 ;;
@@ -84,6 +85,22 @@ test("after a failed update or adoption, the resource in the state still stops t
     await handler.delete(context(), "id", inputs());
     assert.ok(!existsSync(join(root, "active")));
   }
+});
+
+test("a delete fails and changes nothing if the owner record or the unit's state is unreadable", async () => {
+  await createExistingUnit();
+  const remove = () => handler.delete(context(), "id", { ...inputs(), owner: "token" });
+  const record = join(root, "etc/quorumkit/orders-1/owner.json");
+  await writeFile(record, '{"token":');
+  await assert.rejects(remove(), /\/etc\/quorumkit\/orders-1\/owner\.json on host\.example is corrupted/);
+  await rm(record);
+  const systemctl = join(root, "bin", "systemctl");
+  await writeFile(systemctl, "#!/bin/sh\necho Failed to connect to bus >&2; exit 1\n");
+  await assert.rejects(remove(), /Failed to connect to bus\nsystemctl did not report the state/);
+  assert.ok(existsSync(join(root, "etc/quorumkit/orders-1/node.yaml")));
+  await writeFile(systemctl, `#!/bin/sh\n${commands.systemctl}\n`);
+  await remove();
+  assert.ok(!existsSync(join(root, "active")));
 });
 
 test("adopts a running unit only together with its data", async () => {

@@ -7,6 +7,7 @@ import type { preflightHostSchema } from "../../resources/host/inputs/units.ts";
 import { stateFiles } from "../identity/host-files.ts";
 import { listPrograms } from "./install.ts";
 import { runRemoteOrThrow } from "./ssh.ts";
+import { formatIfActive } from "./unit-state.ts";
 
 export type PreflightHost = z.output<typeof preflightHostSchema>;
 
@@ -48,7 +49,7 @@ export async function readHostFacts(host: PreflightHost, paths: readonly string[
     each(installed, `[ -e "$x" ] || echo upload`),
     each(paths, `while [ ! -e "$x" ]; do x=$(dirname "$x"); done; echo disk $(df -Pk "$x" | tail -n 1)`),
     each(member ? stateFiles.map((file) => join(member.dataDirectory, file)) : [], `[ -e "$x" ] && echo data`),
-    each(member ? [unitName(member.id)] : [], `systemctl is-active --quiet "$x" && echo active`),
+    member ? `[ -d /run/systemd/system ] && ${formatIfActive(member.id, "echo active")}` : "",
     ownSockets,
     `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep ' 0A ' | sed 's/^/tcp /'`,
     `cat /proc/net/udp /proc/net/udp6 2>/dev/null | grep ' 07 ' | sed 's/^/udp /'`,

@@ -1,15 +1,16 @@
 /** Sends requests from a host, using the Node.js installed there. This needs neither an open port nor TCP forwarding. */
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
+import { PassThrough } from "node:stream";
 import { shellQuote } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { JsonResponse } from "@quorumkit/schema/internal/node-api/transport.ts";
 import * as z from "zod";
 import { fetchReadinessWith, type ReadyResponse } from "../node/ready.ts";
-import { buildSshArguments, type SshTarget, UnreachableError } from "./ssh.ts";
+import { buildSshArguments, type SshTarget, startRemote, UnreachableError } from "./ssh.ts";
 
 export interface SshAccess extends SshTarget {
   /** The path of Node.js on the host. */
@@ -61,24 +62,25 @@ interface Relay {
 /** Waiting for a node means polling, so each host has one relay. It ends with this process, which it does not keep alive. */
 const relays = new Map<string, Relay>();
 
-function startRelay(host: string, args: string[], key: string): Relay {
-  const ssh = spawn("ssh", args, { stdio: ["pipe", "pipe", "ignore"] });
+function startRelay(access: SshAccess, script: string, key: string): Relay {
+  const lines = new PassThrough();
+  const { ssh, exited } = startRemote(access, script, { stdout: (text) => lines.write(text), stderr: () => undefined });
   const results = new EventEmitter().setMaxListeners(0).on("error", () => undefined);
   const relay = { ssh, results };
   const end = (): void => {
     if (relays.get(key) === relay) relays.delete(key);
     results.emit(
       "error",
-      new UnreachableError(`a request could not be sent over SSH from ${host}. Run the update again`),
+      new UnreachableError(`a request could not be sent over SSH from ${access.host}. Run the update again`),
     );
   };
-  ssh.once("error", end).once("exit", end).stdin.on("error", end);
-  createInterface(ssh.stdout).on("line", (line) => {
-    // A login script may print other lines.
+  exited.catch(end);
+  ssh.once("exit", end).stdin.on("error", end);
+  createInterface(lines).on("line", (line) => {
     const result = resultSchema.safeParse(parseJson(line)).data;
     if (result !== undefined) results.emit(result.id, result);
   });
-  for (const handle of [ssh, ssh.stdin as Socket, ssh.stdout as Socket]) handle.unref();
+  for (const handle of [ssh, ssh.stdin as Socket, ssh.stdout as Socket, ssh.stderr as Socket]) handle.unref();
   relays.set(key, relay);
   return relay;
 }
@@ -90,9 +92,8 @@ export async function requestOverSsh(
   { path, method, body, token, timeoutMilliseconds: timeout, signal }: RemoteRequest,
 ): Promise<JsonResponse> {
   const script = `node=${shellQuote(access.node)}; [ -x "$node" ] || node=$(${findRunningNode}); exec "$node" -e ${shellQuote(program)}`;
-  const args = buildSshArguments(access, script);
-  const key = args.join(" ");
-  const { ssh, results } = relays.get(key) ?? startRelay(access.host, args, key);
+  const key = buildSshArguments(access, script).join(" ");
+  const { ssh, results } = relays.get(key) ?? startRelay(access, script, key);
   const id = randomUUID();
   const headers = { authorization: token && `Bearer ${token}`, "content-type": body && "application/json" };
   ssh.stdin?.write(`${JSON.stringify({ id, url: address + path, method, headers, body, timeout })}\n`);

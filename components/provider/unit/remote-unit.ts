@@ -7,6 +7,7 @@ import { createOwnerRecord, isOwnedBy, ownerFile, parseOwner } from "../core/own
 import { requireDedicatedDirectory } from "../node/data-directory.ts";
 import { type InstallTarget, removeUnusedPrograms } from "./install.ts";
 import { runRemote, runRemoteOrThrow, type SshTarget, UnreachableError } from "./ssh.ts";
+import { formatIfActive } from "./unit-state.ts";
 
 export interface RemoteState {
   active: boolean;
@@ -20,16 +21,28 @@ function getUnitFile(name: string): string {
   return join("/etc/systemd/system", unitName(name));
 }
 
-/** Reads the unit's status and files over a single connection. */
+/**
+ * Reads the unit's status and files over a single connection.
+ * @throws if the output or the owner record cannot be parsed
+ */
 export async function inspectUnit(target: SshTarget, name: string, fileNames: readonly string[]): Promise<RemoteState> {
   const show = (path: string) =>
     `if [ -f ${shellQuote(path)} ]; then base64 -w0 ${shellQuote(path)}; else printf -- -; fi; echo`;
   const paths = [getUnitFile(name), ...[ownerFile, ...fileNames].map((file) => join(unitConfigDirectory(name), file))];
-  const script = [`echo "$(systemctl is-active ${shellQuote(unitName(name))})"`, ...paths.map(show)].join("\n");
-  const [active, ...lines] = (await runRemoteOrThrow(target, `inspecting ${unitName(name)}`, script)).split("\n");
+  const script = [formatIfActive(name, "printf active"), "echo", ...paths.map(show)].join("\n");
+  const action = `inspecting ${unitName(name)}`;
+  const output = await runRemoteOrThrow(target, action, script);
+  if (!new RegExp(`^(active)?\\n((-|[A-Za-z0-9+/=]*)\\n){${paths.length}}$`).test(output)) {
+    throw new Error(
+      `${action} on ${target.host} gave unexpected output. Fix: stop what the SSH user's profile runs in the background`,
+    );
+  }
+  const [active, ...lines] = output.split("\n");
   const [unitText, ownerText, ...texts] = lines.map((line) =>
     line === "-" ? undefined : Buffer.from(line, "base64").toString(),
   );
+  // Only here can the error say where the record is.
+  parseOwner(ownerText, `${join(unitConfigDirectory(name), ownerFile)} on ${target.host}`);
   const found = fileNames.flatMap((file, index) => (texts[index] === undefined ? [] : [[file, texts[index]] as const]));
   return { active: active === "active", unitText, ownerText, files: Object.fromEntries(found) };
 }
@@ -89,7 +102,7 @@ export async function claimUnit(
   { urn, token }: { urn: string; token: unknown },
 ): Promise<string> {
   await runRemoteOrThrow(target, "removing unused programs", removeUnusedPrograms(target));
-  if (typeof token === "string" && token !== "" && isOwnedBy(ownerText, token)) return token;
+  if (typeof token === "string" && parseOwner(ownerText)?.token === token) return token;
   const claim = createOwnerRecord(urn);
   await writeUnitFiles(target, name, { [ownerFile]: claim.text }, { mode: "0600", owner: "root" });
   return claim.token;
@@ -142,7 +155,7 @@ export async function removeUnit(
   const files = [getUnitFile(name), ...[ownerFile, ...fileNames].map((file) => join(directory, file))];
   const script = [
     `systemctl disable --no-reload --now ${unit} 2>/dev/null || systemctl stop ${unit} 2>/dev/null || true`,
-    `if systemctl is-active --quiet ${unit}; then echo ${unit} is still running >&2; exit 1; fi`,
+    formatIfActive(name, `echo ${unit} is still running >&2; exit 1`),
     `rm -f ${files.map(shellQuote).join(" ")}`,
     `find ${shellQuote(directory)} -type d -empty -delete 2>/dev/null || true`,
     "systemctl daemon-reload",

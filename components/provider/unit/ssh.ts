@@ -1,17 +1,20 @@
 /** Runs commands on a host with the system's ssh. It rejects unknown host keys and never prompts. */
-import { spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { pipeline } from "node:stream/promises";
 import { Readable } from "node:stream";
 import { shellQuote } from "@quorumkit/schema";
 import type * as z from "zod";
 import type { sshInputs } from "../../resources/host/inputs/ssh.ts";
+import { FrameReader, frameScript } from "./output-frame.ts";
 import { getScratchDirectory } from "./scratch.ts";
 
 export type SshTarget = z.output<z.ZodObject<typeof sshInputs>>;
 
 /** ssh could not connect or log in, or the connection was lost. */
 export class UnreachableError extends Error {}
+
+const loginFailure = "the login did not run the command to its end";
 
 interface CommandResult {
   code: number;
@@ -42,7 +45,7 @@ export function buildSshArguments(target: SshTarget, script: string, shared = tr
     const [ssh = "", ...rest] = words.map((word) => shellQuote(word).replaceAll("%", "%%"));
     return `ProxyCommand=${ssh} -W '[%h]:%p' ${rest.join(" ")}`;
   };
-  const command = `sh -c ${shellQuote(script)}`;
+  const command = frameScript(script);
   return [
     ...common,
     ...toFlags([...(shared ? getSharingOptions(target) : []), ...(jumpHost === undefined ? [] : [proxy(jumpHost)])]),
@@ -56,38 +59,76 @@ function quoteSshConfigPath(path: string): string {
   return `"${path.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&")}"`;
 }
 
+interface OutputListeners {
+  stdout: (text: string) => void;
+  stderr: (text: string) => void;
+}
+
+interface RemoteOptions {
+  /** Names the script in an error. */
+  action?: string;
+  signal?: AbortSignal | undefined;
+  /** Whether to use the host's shared connection. Default: true. */
+  shared?: boolean;
+}
+
+interface RemoteCommand {
+  ssh: ChildProcessWithoutNullStreams;
+  /** The script's exit code, or 255 if ssh has failed. Rejects if the login did not run the script. */
+  exited: Promise<number>;
+}
+
+/** Starts a shell script on the host, as root. `output` receives only the script's own output, and the errors of ssh. */
+export function startRemote(
+  target: SshTarget,
+  script: string,
+  output: OutputListeners,
+  { action = "running a command", signal, shared }: RemoteOptions = {},
+): RemoteCommand {
+  const ssh = spawn("ssh", buildSshArguments(target, script, shared), { signal });
+  const stdout = new FrameReader(output.stdout);
+  const stderr = new FrameReader(output.stderr);
+  ssh.stdout.setEncoding("utf8").on("data", stdout.push.bind(stdout));
+  ssh.stderr.setEncoding("utf8").on("data", stderr.push.bind(stderr));
+  const exited = new Promise<number>((resolve, reject) => {
+    ssh.once("error", (error: NodeJS.ErrnoException) => {
+      reject(error.code === "ENOENT" ? new Error("the ssh command was not found; install an OpenSSH client") : error);
+    });
+    ssh.once("close", (code) => {
+      if (code === null || code === 255) {
+        output.stderr(stderr.outside);
+        resolve(255);
+      } else if (stdout.isComplete) {
+        resolve(code);
+      } else {
+        const cause = `${loginFailure}\n${stdout.outside}${stderr.outside}`;
+        reject(new Error(describeFailure(target, action, code, cause)));
+      }
+    });
+  });
+  return { ssh, exited };
+}
+
 /** Runs a shell script on the host, as root. `input` goes to its standard input. */
 export async function runRemote(
   target: SshTarget,
   script: string,
   input?: string | Readable,
   signal?: AbortSignal,
-  shared = true,
+  options: Omit<RemoteOptions, "signal"> = {},
 ): Promise<CommandResult> {
-  const child = spawn("ssh", buildSshArguments(target, script, shared), {
-    stdio: ["pipe", "pipe", "pipe"],
-    ...(signal === undefined ? {} : { signal }),
-  });
-  const stdout: Buffer[] = [];
-  const stderr: Buffer[] = [];
-  child.stdout.on("data", (chunk: Buffer) => stdout.push(chunk));
-  child.stderr.on("data", (chunk: Buffer) => stderr.push(chunk));
-  const exited = new Promise<number>((resolve, reject) => {
-    child.once("error", (error: NodeJS.ErrnoException) => {
-      reject(error.code === "ENOENT" ? new Error("the ssh command was not found; install an OpenSSH client") : error);
-    });
-    child.once("close", (code) => {
-      resolve(code ?? 255);
-    });
-  });
+  let stdout = "";
+  let stderr = "";
+  const output: OutputListeners = { stdout: (text) => (stdout += text), stderr: (text) => (stderr += text) };
+  const { ssh, exited } = startRemote(target, script, output, { ...options, signal });
   // If a command exits without reading all its input, only its exit code matters.
   const inputWritten = pipeline(
     typeof input === "string" || input === undefined ? Readable.from([input ?? ""]) : input,
-    child.stdin,
+    ssh.stdin,
   ).catch(() => undefined);
   const code = await exited;
   await inputWritten;
-  return { code, stdout: Buffer.concat(stdout).toString(), stderr: Buffer.concat(stderr).toString() };
+  return { code, stdout, stderr };
 }
 
 /** Runs a script and throws if it fails. The error names `action`. */
@@ -98,16 +139,21 @@ export async function runRemoteOrThrow(
   input?: string | Readable,
   signal?: AbortSignal,
 ): Promise<string> {
-  const { code, stdout, stderr } = await runRemote(target, `set -eu\n${script}`, input, signal);
+  const { code, stdout, stderr } = await runRemote(target, `set -eu\n${script}`, input, signal, { action });
   if (code === 0) return stdout;
-  const { host, sshHost = host, sshPort, sshUser, jumpHost } = target;
   // ssh discards the errors of the jump host if the connection is shared.
   const repeated =
-    code === 255 && jumpHost !== undefined ? await runRemote(target, "true", "", signal, false) : undefined;
-  const cause = repeated?.code === 255 ? repeated.stderr : stderr;
-  const where = `${sshUser}@${sshHost}:${sshPort}${jumpHost === undefined ? "" : ` through ${jumpHost}`}`;
-  const message = `${action} on ${where} failed (exit code ${code}): ${cause.trim()}${suggestFix(code, cause)}`;
+    code === 255 && target.jumpHost !== undefined
+      ? await runRemote(target, "true", "", signal, { action, shared: false })
+      : undefined;
+  const message = describeFailure(target, action, code, repeated?.code === 255 ? repeated.stderr : stderr);
   throw code === 255 ? new UnreachableError(message) : new Error(message);
+}
+
+function describeFailure(target: SshTarget, action: string, code: number, cause: string): string {
+  const { host, sshHost = host, sshPort, sshUser, jumpHost } = target;
+  const where = `${sshUser}@${sshHost}:${sshPort}${jumpHost === undefined ? "" : ` through ${jumpHost}`}`;
+  return `${action} on ${where} failed (exit code ${code}): ${cause.trim()}${suggestFix(code, cause)}`;
 }
 
 function suggestFix(code: number, stderr: string): string {
@@ -124,5 +170,8 @@ function suggestFix(code: number, stderr: string): string {
     return "\nFix: check that the host is up, and that its address and ssh_port point to its SSH server.";
   }
   if (/sudo:/.test(stderr)) return "\nFix: connect as root, or give the user passwordless sudo.";
+  if (stderr.startsWith(loginFailure)) {
+    return "\nFix: check that ssh_user may run commands, and that its shell profile neither exits nor redirects the output.";
+  }
   return "";
 }
