@@ -172,7 +172,7 @@ export const parts = {
   },
   hosts: {
     needs: ["pulumi", "etcd", "weaviate", "ollama", "versitygw"],
-    debian: hostsPackages,
+    debian: [...hostsPackages, "e2fsprogs", "mount"],
   },
   systemd: {
     needs: ["pulumi", "versitygw"],

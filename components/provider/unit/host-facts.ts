@@ -11,6 +11,14 @@ import { formatIfActive } from "./unit-state.ts";
 
 export type PreflightHost = z.output<typeof preflightHostSchema>;
 
+export function isSameHost(one: PreflightHost, other: PreflightHost): boolean {
+  return one.name === other.name && one.host === other.host;
+}
+
+export function describeHost({ name, host }: PreflightHost): string {
+  return `host ${name} (${host})`;
+}
+
 export interface HostFacts {
   /** As `uname -m` prints it. */
   machine: string;
@@ -18,8 +26,8 @@ export interface HostFacts {
   missing: string[];
   /** Whether a program has yet to be uploaded. */
   needsUpload: boolean;
-  /** For each path, the free bytes and the mount point of its file system. */
-  disks: Record<string, { free: number; mount: string }>;
+  /** For each path, the free bytes of its file system. */
+  disks: Record<string, { free: number }>;
   /** The ports that processes outside the cluster's units listen on, for example `tcp/8080`. */
   busyPorts: string[];
   hasData: boolean;
@@ -73,7 +81,7 @@ export function parseHostFacts(output: string, paths: readonly string[]): Omit<H
   const disks = select("disk").map((columns, index) => {
     // The name of the file system may contain spaces.
     const used = columns.findIndex((column) => column.endsWith("%"));
-    return [paths[index] ?? "", { free: 1_024 * Number(columns[used - 1]), mount: columns.slice(used + 1).join(" ") }];
+    return [paths[index] ?? "", { free: 1_024 * Number(columns[used - 1]) }];
   });
   return {
     machine: select("machine").join(),

@@ -25,7 +25,7 @@ function createPreflight(states: HostStates) {
   const readFacts: typeof readHostFacts = ({ host }, paths) => {
     const state = states[host];
     if (state === "dead") return Promise.reject(new Error("No route to host"));
-    const disks = Object.fromEntries(paths.map((path) => [path, { free: 2 ** 40, mount: "/" }]));
+    const disks = Object.fromEntries(paths.map((path) => [path, { free: 2 ** 40 }]));
     const empty = {
       machine: "aarch64",
       missing: [],
@@ -83,10 +83,6 @@ test("rejects moves that would leave the data behind", async () => {
   assert.match(await check("a@1", "a@4", { 1: leftovers, 4: leftovers }), /may be the same host/);
 });
 
-test("rejects a backup directory that is not shared", async () => {
-  assert.match(await check(three, three, {}, { backupDirectory: "/backups" }), /\/backups is on the root file system/);
-});
-
 test("reports empty hosts only on its creation, and only if no member runs or has data", async (t) => {
   t.mock.timers.enable({ apis: ["Date"], now: 1_000 });
   const create = async (states: HostStates) => (await createPreflight(states).create(context, toInputs(three))).state;
@@ -109,5 +105,5 @@ test("a port of the cluster's own units is not busy", () => {
     "own 11",
   ];
   const { busyPorts, disks } = parseHostFacts(output.join("\n"), ["/data"]);
-  assert.deepEqual([busyPorts, disks], [["tcp/8080"], { "/data": { free: 60 * 1_024, mount: "/mnt/my data" } }]);
+  assert.deepEqual([busyPorts, disks], [["tcp/8080"], { "/data": { free: 60 * 1_024 } }]);
 });

@@ -5,9 +5,10 @@ import { rejectClusterRename } from "../cluster/cluster-rename.ts";
 import { createHandler } from "../core/create-handler.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { readInputs } from "../core/inputs.ts";
-import { type HostFacts, type PreflightHost, type readHostFacts } from "./host-facts.ts";
+import { describeHost, type HostFacts, isSameHost, type PreflightHost, type readHostFacts } from "./host-facts.ts";
 import { architectures, prepareUploads } from "./install.ts";
 import { admitOnLeavingHost } from "./leaving-hosts.ts";
+import { checkBackupDirectories } from "./preflight-backups.ts";
 import type { ListedHosts } from "./remote-unit.ts";
 
 type Inputs = z.output<typeof hostPreflightInputs>;
@@ -51,17 +52,13 @@ export function hostPreflight(
       const renamed = rejectClusterRename(olds, news);
       if (renamed.length > 0) return renamed;
       const inputs = readInputs(hostPreflightInputs, news);
-      const { cluster, hosts, backupDirectory } = inputs;
+      const { cluster, hosts } = inputs;
       listed.set(cluster, [...(listed.get(cluster) ?? []), ...hosts.map(({ host }) => host)]);
-      const members = (olds === undefined ? [] : readInputs(hostPreflightInputs, olds).hosts).filter(
-        ({ member }) => member,
-      );
+      const before = olds === undefined ? undefined : readInputs(hostPreflightInputs, olds);
+      const members = (before?.hosts ?? []).filter(({ member }) => member);
       const leaving = members.filter((old) => !hosts.some((host) => isSameHost(host, old)));
       const check = (host: PreflightHost): Promise<CheckedHost> =>
-        readFacts(host, [
-          ...listSpaceNeeds(host).keys(),
-          ...(backupDirectory === undefined ? [] : [backupDirectory]),
-        ]).then(
+        readFacts(host, [...listSpaceNeeds(host).keys()]).then(
           (facts) => ({ host, facts }),
           (error: unknown) => ({ host, error: (error as Error).message }),
         );
@@ -71,8 +68,10 @@ export function hostPreflight(
       const keepsData = current.some(
         ({ host, facts }) => facts?.hasData === true && members.some((old) => isSameHost(host, old)),
       );
-      if (problems.length === 0)
-        problems.push(...checkMoves(inputs, { current, former, keepsData }), ...checkBackups(inputs, current));
+      if (problems.length === 0) {
+        problems.push(...checkMoves(inputs, { current, former, keepsData }));
+        problems.push(...(await checkBackupDirectories({ before, inputs, keepsData }, { log })));
+      }
       if (problems.length === 0 && olds !== undefined && !keepsData && !inputs.restores)
         await log(
           "warning",
@@ -104,12 +103,8 @@ function listPreviousHosts(old: Properties, inputs: Inputs): unknown {
   return leaving.length > 0 ? leaving.map(({ host }) => host) : (old["previousHosts"] ?? []);
 }
 
-function isSameHost(one: PreflightHost, other: PreflightHost): boolean {
-  return one.name === other.name && one.host === other.host;
-}
-
 function describe({ host }: CheckedHost): string {
-  return `host ${host.name} (${host.host})`;
+  return describeHost(host);
 }
 
 function listSpaceNeeds(
@@ -189,17 +184,5 @@ function checkMoves({ restores }: Inputs, { current, former, keepsData }: HostCh
   return [
     `${moved.length} members would start empty at the same time, and could not rejoin: ${moved.map(describe).join(", ")}. ` +
       "Fix: give the new hosts different names",
-  ];
-}
-
-/** Any member may take the next backup, so each host's own directory would hold only a part of them. */
-function checkBackups({ backupDirectory: path }: Inputs, current: readonly CheckedHost[]): string[] {
-  const local = current.filter(
-    ({ host, facts }) => host.member && path !== undefined && facts?.disks[path]?.mount === "/",
-  );
-  if (local.length < 2) return [];
-  return [
-    `backup.storage.path ${path ?? ""} is on the root file system of ${local.map(describe).join(", ")}. ` +
-      "Fix: mount the same shared file system there on every member's host, or use backup.storage.type: s3",
   ];
 }

@@ -4,11 +4,12 @@ import type { balancerTrustInputs, hostPreflightInputs, serviceUnitInputs } from
 import { createGetter, createInstanceCheck, type Get, KitResource, type ResourceArgs } from "./resource-class.ts";
 
 /** Arguments of {@link HostPreflight}. */
-export type HostPreflightArgs = ResourceArgs<typeof hostPreflightInputs, "backupDirectory">;
+export type HostPreflightArgs = ResourceArgs<typeof hostPreflightInputs, "backupDirectory" | "restoreDirectory">;
 
 /**
  * Checks SSH access, ports, disk space and clocks of all hosts in every preview and update, and rejects a change of hosts that
- * would leave the data behind. Its only change is to open the firewalls of leaving hosts to the listed ones.
+ * would leave the data behind. A temporary file proves that the members share their backup directories. Its only lasting change is
+ * to open the firewalls of leaving hosts to the listed ones.
  */
 export class HostPreflight extends KitResource {
   static readonly __pulumiType = "quorumkit:host:HostPreflight";

@@ -1,7 +1,7 @@
 /** Creates the child resources of a HostCluster. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
-import { backupFolder } from "../../plan/backups.ts";
+import { backupFolder, copyDirectories, getRestoreDirectory } from "../../plan/backups.ts";
 import { userFiles } from "../../plan/clustered.ts";
 import { balancerSubject, clientNames, loopbackNames } from "../../plan/credentials.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
@@ -71,6 +71,9 @@ export function createChildren(context: HostsContext): Children {
     hosts: plan.apply(({ spec, hosts }) => hosts.map((host) => toPreflightHost(spec, host))),
     restores: plan.apply(({ spec }) => spec.restore !== undefined),
     backupDirectory: plan.apply(({ spec }) => backupFolder(spec)),
+    copyDirectories: plan.apply(({ spec }) => copyDirectories(spec)),
+    restoreDirectory: plan.apply(({ spec }) => getRestoreDirectory(spec)),
+    serviceUser: plan.apply(({ spec }) => spec.target.hosts.serviceUser),
   };
   const preflight = new HostPreflight(`${name}-preflight`, preflightArgs, childOptions());
   const subjects = plan.apply(listCertificateSubjects);

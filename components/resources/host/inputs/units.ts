@@ -74,6 +74,12 @@ export const hostPreflightInputs = defineInputs({
   restores: z.boolean(),
   /** The directory that all members write backups to. */
   backupDirectory: z.string().optional(),
+  /** The directories that all members copy backups to. */
+  copyDirectories: z.array(z.string()).optional(),
+  /** The directory that members without data restore from. */
+  restoreDirectory: z.string().optional(),
+  /** The user that the members run as. Default: `quorumkit`. */
+  serviceUser: serviceUserInput.default("quorumkit"),
 });
 
 export const balancerTrustInputs = defineInputs({
