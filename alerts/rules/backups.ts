@@ -44,9 +44,9 @@ export function backupAlerts({ node, nodeIncrease, metrics, input, window }: Rul
     "BackupTimelineConflict/critical": {
       expression: `${latest(backupTimelineConflict, "== 1")} ${ifEnabled}`,
       for: "1m",
-      summary: "Backups of {{ $labels.cluster }} are blocked: the backup location contains a different timeline",
+      summary: "The backup location of {{ $labels.cluster }} contains a different timeline, or lacks its backups",
       description:
-        "Cluster {{ $labels.cluster }} was not restored from the backups at its backup location and may have lost its data. Restore them, or start a new timeline with an unused backup.storage.prefix.",
+        "Cluster {{ $labels.cluster }} was not restored from the backups at its backup location and may have lost its data, or its earlier backups are missing there. Restore or mount them, or set an unused backup.storage.prefix.",
     },
     // The alerts on the age of backups cannot fire while a timestamp is in the future.
     "BackupClockAhead/warning": {

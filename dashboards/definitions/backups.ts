@@ -46,12 +46,12 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
     panels: [
       stat("Backups", {
         description:
-          "Whether backups are enabled, and whether a different timeline at the backup location blocks them.",
+          "Whether backups are enabled, and whether their location contains a different timeline or lacks earlier backups.",
         width: 5,
         queries: [{ expression: `${enabled} * (1 + ${conflict}) or ${enabled}`, legend: "backups" }],
         mappings: {
           ...yesOrNo({ text: "off", color: "orange" }, { text: "on", color: "green" }),
-          2: { text: "blocked", color: "red" },
+          2: { text: "conflict", color: "red" },
         },
         alerts: ["BackupMissing", "BackupTimelineConflict"],
       }),

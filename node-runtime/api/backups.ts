@@ -84,7 +84,7 @@ export function backupRoutes(app: App, deps: AppDeps): void {
           since: since.toISOString(),
           total_files: totalFiles,
         })),
-        failure: deps.backups.failure ?? null,
+        failure: local.failure,
         copies: getCopyStatuses(local.latest, deps.config.current.backup.copies),
       };
     },

@@ -2,7 +2,7 @@
 import { backupConflict } from "@quorumkit/schema";
 import { getPeerProblems, isShared, slow } from "../fault-tolerance/reconciler/plan/peers.ts";
 import type { BackupService } from "../backup/service.ts";
-import { readBackupStatus } from "../backup/status.ts";
+import { type BackupStatus, readBackupStatus } from "../backup/status.ts";
 import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
 import { redundancyCheck } from "../cluster/membership/member-views.ts";
@@ -57,8 +57,14 @@ function checkClock({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
 async function backupCheck({ config, store, backups }: HealthSources): Promise<HealthCheck[]> {
   if (!config.current.backup.enabled || store.opened === undefined) return [];
   const latest = await withTimeout(readBackupStatus(store.opened), checkTimeoutMs).catch(() => undefined);
-  const reason = latest && (latest.conflict === null ? backups.describeLag(latest) : backupConflict);
+  const reason = latest && describeBackupProblem(latest, backups);
   return reason === undefined ? [] : [{ name: "backups", status: "degraded", reason }];
+}
+
+function describeBackupProblem(status: BackupStatus, backups: HealthSources["backups"]): string | undefined {
+  if (status.conflict !== null) return backupConflict;
+  if (status.missing === null) return backups.describeLag(status);
+  return "earlier backups are missing from the backup location (see quorumkit-node backups)";
 }
 
 function collectReasons(checks: readonly HealthCheck[]): string[] {

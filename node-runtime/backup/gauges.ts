@@ -75,7 +75,7 @@ export function registerBackupGauges(
   singleGauge(nodeMetrics.backupLastSuccess, (record) => toEpochSeconds(record.last_success));
   singleGauge(nodeMetrics.backupCoveredUntil, (record) => toEpochSeconds(record.covered_until));
   singleGauge(nodeMetrics.backupLastVerified, (record) => toEpochSeconds(record.last_verified));
-  singleGauge(nodeMetrics.backupTimelineConflict, (record) => (record.conflict === null ? 0 : 1));
+  singleGauge(nodeMetrics.backupTimelineConflict, ({ conflict, missing }) => ((conflict ?? missing) === null ? 0 : 1));
   gaugeByKind(nodeMetrics.backupSize, (record, kind) => record.size_bytes[kind]);
   gaugeByKind(nodeMetrics.backupDuration, ({ took_ms: took }, kind) =>
     took[kind] === null ? null : took[kind] / 1000,

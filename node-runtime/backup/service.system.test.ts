@@ -1,6 +1,6 @@
 /** What the probes of a running node say about its backups. Opening a key takes too long for a unit test. */
 import assert from "node:assert/strict";
-import { rm, writeFile } from "node:fs/promises";
+import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
@@ -24,6 +24,30 @@ test("health is degraded while there is no recent restore point, and the node st
   assert.equal((await call(node.url, "/api/v1/ready")).status, 200);
   await rm(path);
   await until("the node is healthy", limit, async () => (await health())["status"] === "healthy");
+  await node.stop();
+});
+
+test("a location that has lost its backups gets new ones, and health is degraded until they return", async (t) => {
+  const directory = folderFor(t);
+  const [path, passwordFile] = [join(directory, "backups"), join(directory, "password")];
+  await writeFile(passwordFile, "a password");
+  const backup = { enabled: true, delta: { interval: "5s" }, storage: { path, password_file: passwordFile } };
+  const node = await startTestNode(t, { backup });
+  const list = async () => (await call(node.url, "/api/v1/backups?kind=full")).body;
+  const waitFor = (status: string, total: number) =>
+    until(`the node is ${status} with ${total} full backups`, limit, async () => {
+      const { body } = await call(node.url, "/api/v1/health");
+      assert.deepEqual([body["status"], (await list())["total"]], [status, total]);
+      return true;
+    });
+  await waitFor("healthy", 1);
+  await rename(path, `${path}-original`);
+  await waitFor("degraded", 1);
+  assert.match(String((await list())["failure"]), /is missing from .* on .*set backup\.storage\.prefix/);
+  await rename(path, `${path}-separate`);
+  await rename(`${path}-original`, path);
+  await waitFor("healthy", 2);
+  assert.partialDeepStrictEqual(await list(), { failure: null });
   await node.stop();
 });
 

@@ -9,6 +9,7 @@ import type { ManagedFiles, RestorePoints } from "../workloads/workload.ts";
 import { Checkpoints } from "./writer/checkpoints.ts";
 import { type DrillResult, type BackupStatus, getCopyStatuses, readBackupStatus, recordDrill } from "./status.ts";
 import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
+import { describeMissingBackup } from "./writer/missing-backups.ts";
 import { toRestoreTarget } from "./repository/record.ts";
 import { BackupScheduler } from "./writer/scheduler.ts";
 import type { RunningBackup } from "./writer/session.ts";
@@ -52,6 +53,8 @@ interface BackupOverview extends BackupListing {
   readonly nextAt: Date | null;
   readonly running: RunningBackup | null;
   readonly inProgress: readonly BackupInProgress[];
+  /** Why full backups are currently failing, or are separate from the earlier ones. */
+  readonly failure: string | null;
 }
 
 export class BackupService {
@@ -143,8 +146,10 @@ export class BackupService {
     const status = backup.enabled ? await readBackupStatus(this.#options.store) : undefined;
     // A copy without backups receives only those that backup.storage still has.
     const ofCopies = (status && getCopyStatuses(status, backup.copies))?.flatMap((copy) => copy.oldest_revision ?? []);
+    // Missing backups may return, and their age is unknown.
+    const ofStorage = status?.missing === null ? status.oldest_revision : null;
     return {
-      oldestBackup: status === undefined ? Infinity : Math.min(status.oldest_revision ?? 0, ...(ofCopies ?? [])),
+      oldestBackup: status === undefined ? Infinity : Math.min(ofStorage ?? 0, ...(ofCopies ?? [])),
       newestBackup: status === undefined ? Infinity : (status.covered_revision ?? 0),
       oldestCheckpoint: recovery.enabled ? (this.#open?.checkpoints.oldestRevision ?? 0) : Infinity,
     };
@@ -156,11 +161,6 @@ export class BackupService {
     const enabledAt = this.#enabledAt;
     if (enabledAt === undefined) return undefined;
     return describeBackupLag(config.current.backup, coveredUntil, { enabledAt, now: now() });
-  }
-
-  /** Why full backups are currently failing; undefined if they are not. */
-  get failure(): string | undefined {
-    return this.#failures.getReason("full");
   }
 
   /**
@@ -183,6 +183,7 @@ export class BackupService {
     const { store, config, now } = this.#options;
     const [listing, latest] = await Promise.all([session.repository.list(), readBackupStatus(store)]);
     const { backup } = config.current;
+    const missing = latest.missing && describeMissingBackup(latest.missing, session.repository.location);
     return {
       ...listing,
       place: session.repository.location,
@@ -192,6 +193,7 @@ export class BackupService {
       nextAt: getNextRunTime(backup.schedule, new Date(now())),
       running: session.running,
       inProgress: session.repository.inProgress,
+      failure: this.#failures.getReason("full") ?? missing,
     };
   }
 

@@ -29,6 +29,11 @@ const copyStatusSchema = z.object({
 
 export type CopyStatus = z.output<typeof copyStatusSchema>;
 
+/** A full backup that the cluster has written to its location, and the node that did not find it there. */
+const missingBackupSchema = z.object({ backup: z.string(), node: z.string() });
+
+export type MissingBackup = z.output<typeof missingBackupSchema>;
+
 /** Unreadable fields are treated as absent, because a different release may have written them. */
 const backupStatusSchema = z.object({
   /** Start time of the latest completed full backup; null before the first. */
@@ -51,6 +56,10 @@ const backupStatusSchema = z.object({
   conflict: z.string().nullable().catch(null),
   /** Display name of the backup location. */
   place: z.string().nullable().catch(null),
+  /** Its `endpoint` option, which the name lacks; empty if unset, null if unknown. */
+  endpoint: z.string().nullable().catch(null),
+  /** Set while the location lacks earlier backups (writer/missing-backups.ts). */
+  missing: missingBackupSchema.nullable().catch(null),
   /** Size of the latest backup of each kind. */
   size_bytes: byKind.catch({ full: null, delta: null }),
   took_ms: byKind.catch({ full: null, delta: null }),
@@ -170,11 +179,21 @@ interface StatusUpdate {
   /** Last revision in the stored backups. */
   readonly storedRevision?: number;
   readonly oldestRevision?: number | undefined;
+  readonly missing?: MissingBackup;
 }
 
-interface StatusWriterOptions {
-  store: Pick<Store, "get" | "txn">;
+interface LocationName {
   location: string;
+  endpoint: string;
+}
+
+/** Whether the status is about this location. */
+export function isRecordedLocation(status: BackupStatus, { location, endpoint }: LocationName): boolean {
+  return status.place === location && (status.endpoint ?? endpoint) === endpoint;
+}
+
+interface StatusWriterOptions extends LocationName {
+  store: Pick<Store, "get" | "txn">;
   log: Pick<Logger, "debug">;
 }
 
@@ -191,9 +210,9 @@ export class StatusWriter {
   async update(update: Partial<StatusUpdate>): Promise<void> {
     const merged: StatusUpdate = { ...this.#pending, ...update, latest: { ...this.#pending.latest, ...update.latest } };
     this.#pending = merged;
-    const { store, location, log } = this.#options;
+    const { store, log } = this.#options;
     try {
-      await updateBackupStatus(store, (before) => applyUpdate(before, location, merged));
+      await updateBackupStatus(store, (before) => applyUpdate(before, this.#options, merged));
       if (this.#pending === merged) this.#pending = { latest: {} };
     } catch (error) {
       log.debug({ err: error }, "cannot save the backup status");
@@ -209,15 +228,18 @@ const nothingCovered = { covered_until: null, covered_revision: null, stored_rev
  */
 function applyUpdate(
   before: BackupStatus,
-  location: string,
-  { latest, coverage, stored, storedRevision, oldestRevision }: StatusUpdate,
+  name: LocationName,
+  { latest, coverage, stored, storedRevision, oldestRevision, missing }: StatusUpdate,
 ): BackupStatus {
   const { full, delta } = latest;
-  const known = before.place === location ? before : { ...before, ...nothingCovered };
+  const known = isRecordedLocation(before, name) ? before : { ...before, ...nothingCovered, missing: null };
   const ahead = coverage !== undefined && coverage.revision >= (known.covered_revision ?? 0);
   return {
     ...known,
-    place: location,
+    place: name.location,
+    endpoint: name.endpoint,
+    // The first finding names the original set of backups.
+    missing: known.missing ?? missing ?? null,
     ...(full === undefined ? {} : { last_success: full.toTime.toISOString(), last_full: full.id }),
     ...(ahead ? { covered_until: coverage.at.toISOString(), covered_revision: coverage.revision } : {}),
     ...(storedRevision === undefined ? {} : { stored_revision: storedRevision }),

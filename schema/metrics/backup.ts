@@ -18,7 +18,7 @@ export const backupMetrics = {
   ),
   backupTimelineConflict: gauge(
     "backup_timeline_conflict",
-    "1 if backups are stopped because the backup location holds another timeline, otherwise 0; absent if unknown.",
+    "1 if the backup location holds another timeline, which stops backups, or lacks the cluster's earlier backups, otherwise 0; absent if unknown.",
   ),
   backupCopyCoveredUntil: gauge(
     "backup_copy_covered_until_timestamp_seconds",

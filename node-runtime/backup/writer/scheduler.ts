@@ -9,6 +9,7 @@ import { readCurrentStatus, recordConflict } from "../status.ts";
 import type { RepositorySettings } from "../repository/location.ts";
 import { identifyPassword } from "../repository/password.ts";
 import { admit, timelineConflict } from "./admission.ts";
+import { startMissingBackupRecheck } from "./missing-backups.ts";
 import { requireClaimable } from "./ownership.ts";
 import { BackupSession, type SessionOptions } from "./session.ts";
 
@@ -26,6 +27,7 @@ const foreignKeyCodes: readonly BackupErrorCode[] = ["backup-wrong-key", "backup
 export class BackupScheduler {
   readonly #options: SchedulerOptions;
   readonly #loop: Loop;
+  readonly #recheck: Loop;
   /** `of` is the settings that the session was opened with. It is reopened if they change. */
   #session: { settingsJson: string; config: NodeConfig; session: BackupSession } | undefined;
   /** The last conflict, with the settings and backups that caused it. Detecting it again would read every record. */
@@ -50,11 +52,13 @@ export class BackupScheduler {
       },
       backoffMilliseconds: { initial: 1_000, max: 60_000 },
     });
+    this.#recheck = startMissingBackupRecheck(options);
   }
 
   configChanged(): void {
     this.#session?.session.configChanged();
     this.#loop.wake();
+    this.#recheck.wake();
   }
 
   /**
@@ -67,7 +71,7 @@ export class BackupScheduler {
 
   async close(): Promise<void> {
     this.#closed = true;
-    await this.#loop.close();
+    await Promise.all([this.#loop.close(), this.#recheck.close()]);
     await this.session();
   }
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { rm } from "node:fs/promises";
+import { rename, rm } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
 import { until } from "../../../test/support/until.ts";
@@ -14,6 +14,7 @@ import { openRepository } from "../repository/open.ts";
 import { folderSettings, createImage, testWriter } from "../repository/testing/fixtures.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { FailureTracker } from "./failures.ts";
+import { recheckMissingBackup } from "./missing-backups.ts";
 import { BackupSession } from "./session.ts";
 
 const hour = 3_600_000;
@@ -82,7 +83,12 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
   };
   const fulls = async (session: BackupSession) =>
     (await session.repository.list()).backups.map(({ toTime }) => toTime.toISOString().slice(5, 16));
-  return { directory, store, clock, open, tick, fulls, events, counted, records, storage, drills };
+  const recheck = (nodeId: string) => {
+    const storage = { ...config.backup.storage, path: join(directory, "backups"), prefix: "orders" };
+    const located = { ...config, backup: { ...config.backup, storage } };
+    return recheckMissingBackup({ config: () => located, store, author: { nodeId }, log });
+  };
+  return { directory, store, clock, open, tick, recheck, fulls, events, counted, records, storage, drills };
 }
 
 test("creates the first backup immediately, then follows the schedule and catches up on a missed run once", async (t) => {
@@ -119,21 +125,66 @@ test("starts with a full backup at a new location, or if the cluster has no back
   assert.equal((await fulls(restored)).length, 2);
 });
 
-test("creates a new full backup if the base of the deltas is missing", async (t) => {
+test("a session ends if the base of the deltas is missing, and the next one reports it and continues", async (t) => {
   const { directory, open, tick, store, events } = await setUp(t, { delta: { enabled: true } });
   const session = await open();
-  await tick(session);
-  const [gone] = (await session.repository.list()).backups;
-  assert.ok(gone !== undefined);
+  const gone = await session.createFull();
+  await session.settled();
   await store.txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] });
   await rm(join(directory, "backups", "orders", "full"), { recursive: true });
   session.configChanged();
-  const full = await until("another one", 60_000, async () =>
-    (await session.repository.list()).backups.find(({ kind }) => kind === "full"),
-  );
-  assert.notEqual(full.id, gone.id);
+  await until("the session ends", 60_000, () => Promise.resolve(session.lost || undefined));
+  await session.close();
   const [failed] = events.filter(({ type }) => type === "backup-failed");
   assert.match(JSON.stringify(failed), /is missing from .*; starting a full backup/);
+  const next = await open();
+  await tick(next);
+  assert.equal((await next.repository.list()).backups.filter(({ kind }) => kind === "full").length, 1);
+  assert.deepEqual((await readBackupStatus(store)).missing, { backup: gone.id, node: "n1" });
+});
+
+test("missing backups are reported until the node that missed them sees them beside the latest", async (t) => {
+  const { directory, open, tick, store, recheck } = await setUp(t);
+  const path = join(directory, "backups");
+  const swap = async (): Promise<void> => {
+    await rename(path, `${path}.swap`);
+    await rename(`${path}.other`, path).catch(() => undefined);
+    await rename(`${path}.swap`, `${path}.other`);
+  };
+  const readMissing = async (node: string) => {
+    await recheck(node);
+    return (await readBackupStatus(store)).missing;
+  };
+  const first = await open();
+  const missing = { backup: (await first.createFull()).id, node: "n1" };
+  await tick(await open());
+  assert.equal(await readMissing("n1"), null);
+  await swap();
+  await assert.rejects(first.createFull(), { code: "backup-gap" });
+  await tick(await open());
+  assert.deepEqual(await readMissing("n1"), missing);
+  await swap();
+  assert.deepEqual(await readMissing("n1"), missing, "the latest backup is in the other set");
+  await tick(await open());
+  assert.deepEqual(await readMissing("n2"), missing, "another node may have its own disk");
+  assert.equal(await readMissing("n1"), null);
+});
+
+test("a different location or endpoint has no missing backups", async (t) => {
+  const { directory, open, tick, store } = await setUp(t);
+  const openEmptied = async () => {
+    await rm(join(directory, "backups"), { recursive: true });
+    await tick(await open());
+    return (await readBackupStatus(store)).missing;
+  };
+  await tick(await open());
+  await updateBackupStatus(store, (before) => ({ ...before, endpoint: "https://old.example" }));
+  assert.equal(await openEmptied(), null);
+  // An earlier release has recorded no endpoint.
+  await updateBackupStatus(store, (before) => ({ ...before, endpoint: null }));
+  assert.notEqual(await openEmptied(), null);
+  await tick(await open("elsewhere"));
+  assert.equal((await readBackupStatus(store)).missing, null);
 });
 
 test("concurrent calls share one backup", async (t) => {

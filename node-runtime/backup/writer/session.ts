@@ -7,7 +7,7 @@ import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
 import type { BackupRepository } from "../repository/repository.ts";
-import { readCurrentStatus, recordPasswordId, StatusWriter } from "../status.ts";
+import { type MissingBackup, readCurrentStatus, recordPasswordId, StatusWriter } from "../status.ts";
 import { chainEnd } from "../repository/chain.ts";
 import { expiredBackups, retentionPolicy, uncountedUntil, unreadableFullBackups } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
@@ -18,6 +18,7 @@ import type { Copier } from "./copier.ts";
 import { DrillScheduler, type DrillSchedulerOptions } from "./drill-scheduler.ts";
 import { ScheduleBackoff, withRetries, getRetryPolicy } from "./failures.ts";
 import { countKinds, backupCreatedEvent, createFullBackup, unlessFuture } from "./full-backup.ts";
+import { describeMissingBackup, findMissingBackup } from "./missing-backups.ts";
 import { Ownership } from "./ownership.ts";
 import { type ChainEnd, DeltaRecorder } from "./delta-recorder.ts";
 
@@ -43,6 +44,10 @@ export interface RunningBackup {
   readonly entries: number;
 }
 
+function getEndpoint({ config }: SessionOptions): string {
+  return config().backup.storage.endpoint ?? "";
+}
+
 export class BackupSession {
   readonly repository: BackupRepository;
   readonly #options: SessionOptions;
@@ -62,6 +67,8 @@ export class BackupSession {
   #needsFull: boolean;
   /** Belongs to an ancestor timeline until this timeline has a full backup. */
   #newestFull: BackupRecord | undefined;
+  /** Whether `#newestFull` has disappeared from the location. */
+  #isReplaced = false;
   #oldestFull: Date | null;
   #stored: Record<BackupKind, number>;
   #full: { since: Date; entries: number; record: Promise<BackupRecord> } | null = null;
@@ -77,7 +84,7 @@ export class BackupSession {
     this.#ownership = ownership;
     this.#writer = writer;
     this.#restoredFrom = restoredFrom;
-    this.#status = new StatusWriter({ store, location: repository.location, log });
+    this.#status = new StatusWriter({ store, location: repository.location, endpoint: getEndpoint(options), log });
     const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));
     this.#needsFull = end?.generation !== writer.generation || latest?.place !== repository.location;
     if (end !== undefined) {
@@ -107,16 +114,19 @@ export class BackupSession {
       await options.repository.abortUnfinished().catch(() => undefined);
       const { problems } = admission.listing;
       if (problems.length > 0) options.log.warn({ problems }, "some of the stored backups cannot be used");
-      return new BackupSession(options, ownership, admission);
+      const missing = await findMissingBackup(options.repository, getEndpoint(options), admission);
+      const session = new BackupSession(options, ownership, admission);
+      if (missing !== undefined) await session.#startSeparateSet(missing);
+      return session;
     } catch (error) {
       await options.repository.close();
       throw error;
     }
   }
 
-  /** Whether a different cluster now owns the location, which ends this session. */
+  /** Whether a different cluster now owns the location, or its content was replaced. Either ends this session. */
   get lost(): boolean {
-    return this.#ownership.lost;
+    return this.#ownership.lost || this.#isReplaced;
   }
 
   get timeline(): string {
@@ -199,6 +209,7 @@ export class BackupSession {
       };
       return createFullBackup({ source, repository, writer: this.#writer, links, signal, onProgress });
     };
+    await this.#requireFull();
     const record = await withRetries(create, getRetryPolicy(config()), signal).catch(async (error: unknown) => {
       // Expired backups may be what fills the storage.
       if (error instanceof BackupError && error.code === "backup-storage-full") await this.#applyRetention();
@@ -267,7 +278,9 @@ export class BackupSession {
         }
         const latest = record === null ? {} : { delta: record };
         await this.#updateStatus({ latest, coverage });
-        await this.#requireFull();
+        await this.#requireFull().catch((error: unknown) => {
+          failures.failed("delta", error);
+        });
       },
       onFailure: (error) => {
         failures.failed("delta", error);
@@ -281,14 +294,29 @@ export class BackupSession {
     });
   }
 
-  /** Deltas are useless without their base full backup. */
+  /**
+   * Ends the session if its newest full backup is gone. The location may now be a different file system with its own key, so
+   * the next session must open it again.
+   * @throws BackupError
+   */
   async #requireFull(): Promise<void> {
     const { repository } = this.#options;
     const full = this.#newestFull;
-    if (full === undefined || this.#needsFull || (await repository.has(full.id).catch(() => true))) return;
-    this.#restartChain(
-      `the full backup ${full.id} is missing from ${repository.location}, so the incremental backups after it cannot be used`,
+    if (full === undefined || (await repository.has(full.id).catch(() => true))) return;
+    // An emptied location gets the same key again, which also decrypts the earlier backups if they return.
+    await repository.context.restoreKey?.();
+    this.#isReplaced = true;
+    throw new BackupError(
+      "backup-gap",
+      `the full backup ${full.id} is missing from ${repository.location}, so the incremental backups after it cannot be used; starting a full backup`,
     );
+  }
+
+  async #startSeparateSet(missing: MissingBackup): Promise<void> {
+    const { repository, failures } = this.#options;
+    this.#needsFull = true;
+    failures.failed("full", new BackupError("backup-gap", describeMissingBackup(missing, repository.location)));
+    await this.#status.update({ missing });
   }
 
   /** Forces a full backup because the stored chain cannot be continued. */
