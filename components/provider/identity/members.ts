@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { mapAt } from "@quorumkit/schema";
 import { markerFile, parseMarker, recordFile } from "@quorumkit/schema/internal/identity.ts";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type * as z from "zod";
 import { configFileName } from "../../plan/systemd-unit.ts";
 import type { memberStorageSchema } from "../../resources/host/inputs/backup.ts";
@@ -98,12 +99,18 @@ async function inspectDirectory({ id, files, configDirectory, data, probe }: Sit
   const isInstalled = found.includes(configFile);
   const reported = describeResponse(id, isInstalled ? await probe() : undefined);
   // A unit's private /tmp is visible only to the node.
-  if (!stateFiles.some(has) || has(emptyMarker))
-    return { ...reported, data: reported.data === "some" ? "some" : "none", isInstalled };
+  const empty: MemberFacts = { ...reported, data: reported.response?.ready === true ? "some" : "none", isInstalled };
+  if (!stateFiles.some(has) || has(emptyMarker)) return empty;
   const markerPath = join(data, markerFile);
   const text = await files.read(markerPath);
+  // A removed member has deleted its marker, and keeps only the record of its removal.
+  if (text === undefined && isRemoved(await files.read(join(data, "member.json")))) return empty;
   const identity = text === undefined ? undefined : parseMarker(text, files.describe(markerPath)).identity;
   return { ...reported, data: "some", identity, isInstalled };
+}
+
+function isRemoved(memberRecord = ""): boolean {
+  return typeof mapAt(parseJson(memberRecord))["removed_at"] === "string";
 }
 
 async function inspectVolumes(dockerHost: string, sites: readonly Site[]): Promise<MemberFacts[]> {

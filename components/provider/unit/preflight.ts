@@ -72,11 +72,6 @@ export function hostPreflight(
         problems.push(...checkMoves(inputs, { current, former, keepsData }));
         problems.push(...(await checkBackupDirectories({ before, inputs, keepsData }, { log })));
       }
-      if (problems.length === 0 && olds !== undefined && !keepsData && !inputs.restores)
-        await log(
-          "warning",
-          "no member has data, so the update creates an empty cluster. If the data was lost, set restore",
-        );
       // Pulumi would print the value of a known property, which is the entire list.
       return problems.map((reason) => ({ property: "hosts[]", reason }));
     },
