@@ -77,6 +77,8 @@ export interface UploadRecord {
   readonly epoch: string;
   readonly size: number;
   readonly touchedAt: number;
+  /** When the request that has claimed it arrived. Earlier releases did not record it. */
+  readonly requestedAt?: number;
   /** The body of its first request. A registry client may send that twice, without an offset. */
   readonly first?: { readonly size: number; readonly digest: string } | undefined;
 }

@@ -1,6 +1,7 @@
 /**
  * Uploads. Their blocks and offset are durable and shared, so any node can continue one. A request claims the upload by
- * rewriting its record, which makes all later commits of an earlier request fail.
+ * rewriting its record, which makes all later commits of an earlier request fail. If two requests race for the claim, the
+ * one that arrived later wins, because the other one's client has usually given up.
  */
 import { createHash, type Hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
@@ -13,7 +14,17 @@ import { type BlockRef, classOf, encodeBlockList, idPattern, listBlocks } from "
 import { BlockWriter } from "./blocks/writer.ts";
 import { type BlobRef, readBlockList } from "./content.ts";
 import { type Algorithm, algorithmOf } from "./input/names.ts";
-import { type BlobRecord, discardBlocks, keys, put, read, remove, unchanged, type UploadRecord } from "./layout.ts";
+import {
+  type BlobRecord,
+  discardBlocks,
+  keys,
+  put,
+  read,
+  remove,
+  type Stored,
+  unchanged,
+  type UploadRecord,
+} from "./layout.ts";
 import type { Links } from "./links.ts";
 import { acceptsClass, classOfRepository, placementDenied } from "./placement.ts";
 import { artifactProblem, hasCode } from "./problems.ts";
@@ -31,6 +42,8 @@ export interface Upload {
   readonly id: string;
   readonly repository: string;
   readonly epoch: string;
+  /** When this request arrived. */
+  readonly requestedAt: number;
   size: number;
   revision: number;
   first?: UploadRecord["first"];
@@ -86,15 +99,15 @@ export class Uploads {
     await using quota = await storageQuotas.reserve(repository);
     quota.grow(length);
     const [id, epoch] = [await ownership.createId(dataClass), await ensureRandom(store, keys.epoch)];
-    const { revision } = await store.txn({
-      then: [put(keys.upload(id), { repository, epoch, size: 0, touchedAt: now() })],
-    });
-    return { id, repository, epoch, size: 0, revision, isClaimed: true };
+    const record = { repository, epoch, size: 0, touchedAt: now(), requestedAt: now() };
+    const { revision } = await store.txn({ then: [put(keys.upload(id), record)] });
+    return { ...record, id, revision, isClaimed: true };
   }
 
   /** @throws ApiProblem */
   async find(repository: string, id: string): Promise<Upload> {
-    const { store } = this.#deps;
+    const { store, now } = this.#deps;
+    const requestedAt = now();
     const [record, epoch] = idPattern.test(id)
       ? await Promise.all([read(store, keys.upload(id)), read(store, keys.epoch)])
       : [];
@@ -104,7 +117,7 @@ export class Uploads {
         "the upload does not exist: it was completed, discarded or has expired",
       );
     }
-    return { ...record.value, id, revision: record.revision, isClaimed: false };
+    return { ...record.value, id, requestedAt, revision: record.revision, isClaimed: false };
   }
 
   /**
@@ -202,6 +215,7 @@ export class Uploads {
   async complete(upload: Upload, expected: string | undefined, keepsReceipt = false): Promise<BlobRef> {
     const { store, metrics, now } = this.#deps;
     const { first } = upload;
+    const found = { ...upload };
     const isFirstBody = first !== undefined && first.digest === expected && upload.size % first.size === 0;
     if (isFirstBody) upload.size = first.size;
     const digest = isFirstBody ? first.digest : await this.#computeDigest(upload, algorithmOf(expected));
@@ -215,7 +229,7 @@ export class Uploads {
     return transact(store, async (commit) => {
       const linkKey = keys.link(repository, digest);
       const [link, current] = await Promise.all([read(store, linkKey), read(store, keys.upload(id))]);
-      if (current?.revision !== upload.revision) throw preempted();
+      if (current?.revision !== upload.revision && !supersedes(found, current)) throw preempted();
       const dataClass = link?.value.class ?? classOf(id);
       const blobKey = keys.blob(digest, dataClass);
       const blob = await read(store, blobKey);
@@ -240,7 +254,7 @@ export class Uploads {
         if (existing) operations.push(put(keys.garbage(existing.id), { size, deletedAt: now() }));
       }
       await commit(operations, [
-        unchanged(keys.upload(id), upload),
+        unchanged(keys.upload(id), current),
         unchanged(linkKey, link),
         unchanged(blobKey, blob),
       ]);
@@ -319,18 +333,27 @@ export class Uploads {
   }
 
   async #update(upload: Upload, size: number, operations: readonly Operation[]): Promise<void> {
+    const { store, now } = this.#deps;
     const key = keys.upload(upload.id);
     const record: UploadRecord = {
       repository: upload.repository,
       epoch: upload.epoch,
       size,
-      touchedAt: this.#deps.now(),
+      touchedAt: now(),
+      requestedAt: upload.requestedAt,
       first: upload.first,
     };
     const then = [put(key, record), ...operations];
-    const { succeeded, revision } = await this.#deps.store.txn({ compare: [unchanged(key, upload)], then });
-    if (!succeeded) throw preempted();
-    Object.assign(upload, { size, revision, isClaimed: true });
+    for (;;) {
+      const { succeeded, revision } = await store.txn({ compare: [unchanged(key, upload)], then });
+      if (succeeded) {
+        Object.assign(upload, { size, revision, isClaimed: true });
+        return;
+      }
+      const current = await read(store, key);
+      if (!supersedes(upload, current)) throw preempted();
+      upload.revision = current.revision;
+    }
   }
 
   /** Returns a private hash of the upload's bytes so far, if this node has one. */
@@ -369,6 +392,12 @@ export async function digestOf(chunks: Body["chunks"], algorithm: Algorithm): Pr
   const hash = createHash(algorithm);
   for await (const bytes of chunks) hash.update(bytes);
   return `${algorithm}:${hash.digest("hex")}`;
+}
+
+/** Whether only an earlier request has written the record since this one read it, without adding any bytes. */
+function supersedes(upload: Upload, current: Stored<UploadRecord> | undefined): current is Stored<UploadRecord> {
+  if (upload.isClaimed || current?.value.size !== upload.size) return false;
+  return (current.value.requestedAt ?? 0) < upload.requestedAt;
 }
 
 function preempted(): ApiProblem {
