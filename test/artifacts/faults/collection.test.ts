@@ -118,11 +118,12 @@ test("a download on one member outlasts the grace periods, while another member 
   await delay(3_000);
   assert.equal((await client.expect(200, "POST", `${base}/-/garbage-collection`)).json["waiting_blobs"], 1);
   assert.ok(bytes.equals(await buffer(download)));
-  await until(
-    "it is freed",
-    90_000,
-    async () => ((await client.metric("garbage_collected_bytes_total")) ?? 0) > bytes.length || undefined,
-  );
+  // A member that lagged behind the upload never gets all blocks, so its count of freed bytes proves nothing.
+  await until("it is freed", 90_000, async () => {
+    for (const { dataDirectory } of cluster.cluster.members)
+      assert.deepEqual(await listFiles(join(dataDirectory, "artifacts")), []);
+    return true;
+  });
 });
 
 test("collection continues past an object that it cannot delete, and reports only what it has freed", async (t) => {

@@ -9,7 +9,8 @@ const pollMilliseconds = 1_000;
 
 export class DownloadLeases {
   readonly #deps: ArtifactContext;
-  #written = { ids: "", at: 0 };
+  /** `ids` is undefined after a failed write, which may have been applied. */
+  #written: { ids: string | undefined; at: number } = { ids: "", at: 0 };
 
   constructor(deps: ArtifactContext) {
     this.#deps = deps;
@@ -27,6 +28,7 @@ export class DownloadLeases {
     const ids = [...new Set(slow.map(({ id }) => id))].sort();
     if (ids.join() !== this.#written.ids || (ids.length > 0 && at - this.#written.at > renewalMilliseconds)) {
       const key = keys.downloads(nodeId);
+      this.#written.ids = undefined;
       await rawStore.txn({
         then: [ids.length === 0 ? remove(key) : put(key, { ids, until: now() + leaseMilliseconds })],
       });
