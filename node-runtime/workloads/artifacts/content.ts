@@ -76,7 +76,7 @@ export class Content {
   async *readStored(store: Reader, id: string, size: number, start = 0): AsyncGenerator<Buffer, void> {
     const blocks = listBlocks(id, await readBlockList(store, id, size), { start, end: size });
     const fetch = async (block: BlockRef): Promise<Lease> => {
-      const bytes = await this.#blocks.storage.read(block);
+      const bytes = await this.#blocks.readStored(block);
       return { bytes, release: recycle.bind(undefined, bytes) };
     };
     for await (const { bytes } of this.#readAhead(blocks, fetch)) yield bytes;

@@ -5,6 +5,7 @@ import type { BlockDirectory } from "./blocks/directory.ts";
 import type { Replicas } from "./blocks/replicas.ts";
 import type { Topology } from "./blocks/topology.ts";
 import type { Content } from "./content.ts";
+import type { LostBlobs } from "./lost-blobs.ts";
 import type { ArtifactMetrics } from "./metrics.ts";
 import type { BucketOwnership } from "./ownership.ts";
 import type { ReverseIndex } from "./reverse-index.ts";
@@ -21,6 +22,7 @@ export interface ArtifactContext extends Omit<WorkloadContext, "metrics" | "peer
   readonly replicas: Replicas;
   readonly blocks: Blocks;
   readonly content: Content;
+  readonly lostBlobs: LostBlobs;
   readonly ownership: BucketOwnership;
   readonly locks: RepositoryLocks;
   readonly reverseIndex: ReverseIndex;

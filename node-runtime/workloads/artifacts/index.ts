@@ -26,6 +26,7 @@ import { lockBlockDirectory } from "./directory-lock.ts";
 import { escapeName } from "./input/names.ts";
 import { keys } from "./layout.ts";
 import { Links } from "./links.ts";
+import { LostBlobs } from "./lost-blobs.ts";
 import { createManagedFiles } from "./maintenance/backup.ts";
 import { Collector } from "./maintenance/collector.ts";
 import { DownloadLeases } from "./maintenance/download-leases.ts";
@@ -75,12 +76,14 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     const owners = bucket === undefined ? topology.owners(block.id).filter(({ isReachable }) => isReachable) : [];
     return peers.readOverP2p([...topology.otherCaches(block.id).slice(0, maxCachePeers), ...owners], block);
   };
+  const lostBlobs = new LostBlobs({ ...context, storage });
   const blocks = new Blocks({
     storage,
     cache,
     metrics,
     isCacheNode: isGateway,
     readOverP2p: isGateway ? readOverP2p : undefined,
+    onLost: (block) => lostBlobs.record(block),
   });
 
   const ownership = new BucketOwnership({ ...context, bucket });
@@ -97,6 +100,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     replicas,
     blocks,
     content,
+    lostBlobs,
     ownership,
     locks,
     reverseIndex,
@@ -154,6 +158,8 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       startLoop("following the store", (signal) => feed.follow(signal));
       startLoop("loading the key of tokens", () => tokens.refreshKey());
       startLoop("counting artifacts", () => monitor.refresh());
+      startLoop("counting lost blobs", () => lostBlobs.refresh());
+      startLoop("checking lost blobs", (signal) => lostBlobs.recheck(signal));
       startLoop("checking the bucket", () => monitor.checkBucket());
       // Standby regions must receive a restored cluster's identity before a failover, even if it is idle.
       startLoop("identifying the cluster", async () => {
@@ -192,7 +198,6 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
         mirror,
         collector,
         scrubber,
-        monitor,
         stopping: stopping.signal,
       });
     },

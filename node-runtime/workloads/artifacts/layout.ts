@@ -111,6 +111,13 @@ export interface MissingBlock {
   readonly isLost: boolean;
 }
 
+/** The block that a read of a blob has found to be lost. */
+export interface LostRecord {
+  readonly hash: string;
+  readonly size: number;
+  readonly checkedAt: number;
+}
+
 export interface ScrubRecord {
   readonly finishedAt: number;
   /** The key at which the running scrub continues. */
@@ -175,6 +182,7 @@ export const keys = {
   epoch: `${local}epoch` as Key<string>,
   /** Some of the blocks that a member should have and could not repair. */
   missing: (nodeId = ""): Key<readonly MissingBlock[]> => `${local}missing/${nodeId}`,
+  lost: (id = ""): Key<LostRecord> => `${local}lost/${id}`,
   /** The `Topology.membership` for which this member has all of its blocks. */
   settled: (nodeId: string): Key<string> => `${local}settled/${nodeId}`,
   scrub: (nodeId: string): Key<ScrubRecord> => `${local}scrub/${nodeId}`,
@@ -203,6 +211,14 @@ export interface Stored<Value> {
 }
 
 export type Reader = Pick<Store, "get" | "range">;
+
+/** Reads this node's replica of the store, which needs no quorum and may be outdated. */
+export function readLocally(store: Reader): Reader {
+  return {
+    get: (key) => store.get(key, { consistency: "stale" }),
+    range: (range) => store.range({ ...range, consistency: "stale" }),
+  };
+}
 
 export function decode<Value>({ key, value, modRevision }: Entry): Stored<Value> {
   return { key, value: JSON.parse(value) as Value, revision: modRevision };

@@ -7,7 +7,7 @@ import { oncePerScrape, type Unlabelled } from "../../metrics/metrics.ts";
 import type { WorkloadContext } from "../workload.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { BlockCache } from "./blocks/cache.ts";
-import { type DataClass, type Key, keys, put, read, readAll, type Reader, scan } from "./layout.ts";
+import { type Key, keys, put, read, readLocally, scan } from "./layout.ts";
 import type { Scrubber } from "./maintenance/scrubber.ts";
 import type { Sweeper } from "./maintenance/sweeper.ts";
 import type { StorageQuotas } from "./storage-quotas.ts";
@@ -33,7 +33,6 @@ export class Monitor {
   #collectedAt: number | undefined;
   #countAt = 0;
   #quotaShares: [repositories: string, share: number][] = [];
-  #lostIds: ReadonlySet<string> = new Set();
   #bucketProblem: string | undefined;
 
   constructor(deps: MonitorDeps, metrics: WorkloadContext["metrics"]) {
@@ -61,7 +60,7 @@ export class Monitor {
       series.reset();
       for (const [repositories, share] of this.#quotaShares) series.set({ repositories }, share);
     });
-    gauge(definitions.missingBlocks, () => scrubber?.missing);
+    gauge(definitions.missingBlocks, () => this.#missingBlocks);
     gauge(definitions.replicasWanted, () => this.#replicas.wanted);
     // A node that has not joined yet knows no members.
     gauge(definitions.replicasAvailable, () =>
@@ -81,14 +80,8 @@ export class Monitor {
    * @throws StoreError
    */
   async refresh(): Promise<number> {
-    const { rawStore, cluster, topology } = this.#deps;
-    const local: Reader = {
-      get: (key) => rawStore.get(key, { consistency: "stale" }),
-      range: (range) => rawStore.range({ ...range, consistency: "stale" }),
-    };
-    const missing = await readAll(local, keys.missing());
-    const blocks = topology.members.flatMap(({ nodeId }) => missing.get(nodeId) ?? []);
-    this.#lostIds = new Set(blocks.flatMap(({ id, isLost }) => (isLost ? [id] : [])));
+    const { rawStore, cluster } = this.#deps;
+    const local = readLocally(rawStore);
     this.#usage = (await read(local, keys.usage))?.value ?? {};
     this.#collectedAt = (await read(local, keys.collectedAt))?.value;
     const startedAt = performance.now();
@@ -101,13 +94,6 @@ export class Monitor {
     const quotas = cluster.isLeader() ? await this.#deps.storageQuotas.list() : [];
     this.#quotaShares = quotas.map(({ quota, limit, usage }) => [quota.repositories.join(), usage.bytes / limit]);
     return refreshMilliseconds;
-  }
-
-  /** Whether a member has found that a block of the blob exists nowhere. */
-  async isLost(store: Reader, digest: string, dataClass: DataClass): Promise<boolean> {
-    return (
-      this.#lostIds.size > 0 && this.#lostIds.has((await read(store, keys.blob(digest, dataClass)))?.value.id ?? "")
-    );
   }
 
   /** @returns the delay until the next call */
@@ -124,23 +110,24 @@ export class Monitor {
   }
 
   async health(): Promise<HealthCheck[]> {
-    const { directory, scrubber } = this.#deps;
+    const { directory } = this.#deps;
     const { wanted, available } = this.#replicas;
     const isFull = (await directory?.measure().catch(() => undefined))?.free === 0;
     const { acceptsWrites, reason = isFull ? "the disk is full" : undefined } = this.redundancy();
     const status = acceptsWrites ? (reason === undefined ? "healthy" : "degraded") : "unhealthy";
-    const details = { replicas_wanted: wanted, replicas_available: available, missing_blocks: scrubber?.missing ?? 0 };
+    const details = { replicas_wanted: wanted, replicas_available: available, missing_blocks: this.#missingBlocks };
     return [{ name: "artifact_storage", status, ...(reason !== undefined && { reason }), details }];
   }
 
   redundancy(): Redundancy {
-    const { scrubber } = this.#deps;
+    const { scrubber, lostBlobs } = this.#deps;
     const { wanted, available, required } = this.#replicas;
     const missing = scrubber?.missing ?? 0;
     const reason = [
       this.#bucketProblem,
       available < required && `writes need ${required} members, and ${available} are reachable`,
       missing > 0 && `${missing} blocks are missing or corrupted, and could not be repaired`,
+      lostBlobs.count > 0 && `${lostBlobs.count} blobs are missing or corrupted; push them again`,
       available < wanted && `new blocks get only ${available} of ${wanted} copies`,
     ].find((finding) => typeof finding === "string");
     return { missingCopies: 0, ...scrubber?.backlog, acceptsWrites: available >= required, reason };
@@ -148,6 +135,11 @@ export class Monitor {
 
   activity(): Record<string, unknown> {
     return { ...this.#usage, cache_bytes: this.#deps.cache?.bytes ?? 0 };
+  }
+
+  /** A scrubber has the exact number. Other nodes know one block of each lost blob. */
+  get #missingBlocks(): number {
+    return this.#deps.scrubber?.missing ?? this.#deps.lostBlobs.count;
   }
 
   get #replicas(): { wanted: number; available: number; required: number } {

@@ -43,7 +43,7 @@ export const artifactMetrics = {
   repaired: counter("artifact_blocks_repaired_total", "Missing or corrupted blocks that this node has replaced."),
   missingBlocks: gauge(
     "artifact_blocks_missing",
-    "Blocks that this member should store and has not been able to repair. Only members with the backend filesystem report it.",
+    "Blocks that this member should store and has not been able to repair. On gateways and with the backend s3: blobs that a read has found to be lost.",
   ),
   replicasWanted: gauge("artifact_replicas_wanted", "The effective replication factor; 1 with the backend s3."),
   replicasAvailable: gauge(

@@ -1,6 +1,7 @@
 /** Reads blocks through the cache, and writes them to the storage. */
 import { LRUCache } from "lru-cache";
 import type { ArtifactMetrics } from "../metrics.ts";
+import { hasCode } from "../problems.ts";
 import { type BlockRef, type BlockStorage, pathOf } from "./block.ts";
 import type { BlockCache } from "./cache.ts";
 import { recycle } from "./pool.ts";
@@ -14,6 +15,8 @@ interface BlocksDeps {
   /** Tried before the storage. The result is not verified. */
   readonly readOverP2p: ((block: BlockRef) => Promise<Buffer | undefined>) | undefined;
   readonly metrics: ArtifactMetrics;
+  /** Called for a block of which the storage has no intact copy. */
+  readonly onLost?: (block: BlockRef) => Promise<void>;
 }
 
 /** A verified block, which other readers may share. */
@@ -55,6 +58,19 @@ export class Blocks {
       if ((fetch.users -= 1) === 0) recycle(bytes);
     };
     return { bytes, release };
+  }
+
+  /**
+   * Bypasses the cache. The result belongs to the caller.
+   * @throws ApiProblem
+   */
+  async readStored(block: BlockRef): Promise<Buffer> {
+    try {
+      return await this.storage.read(block);
+    } catch (error) {
+      if (hasCode(error, "content-lost")) await this.#deps.onLost?.(block);
+      throw error;
+    }
   }
 
   /**
@@ -106,7 +122,7 @@ export class Blocks {
       return cached;
     }
     if (cached === "corrupted") metrics.corrupted.inc();
-    const bytes = (await this.#readOverP2p(block)) ?? (await this.storage.read(block));
+    const bytes = (await this.#readOverP2p(block)) ?? (await this.readStored(block));
     if (cached === "corrupted") metrics.repaired.inc();
     if (cache === undefined || !(cached === "corrupted" || this.#isWorthCaching(block))) {
       deliver(bytes);

@@ -103,6 +103,15 @@ export class Mirror {
   }
 
   /**
+   * Fetches a cached manifest again, because its content is lost.
+   * @throws ApiProblem, StoreError
+   */
+  async repairManifest(source: Source, digest: string): Promise<void> {
+    const key = keys.manifest(source.name, digest);
+    await share(this.#manifests, key, () => this.#fetchManifest(source, digest, undefined));
+  }
+
+  /**
    * Returns a list of tags or referrers from the upstream, and whether more follow. Undefined if the cache must do.
    * @throws ApiProblem
    */

@@ -65,7 +65,7 @@ function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       const block = { ...params, size: query.size };
       const bytes = await (query.from === undefined
         ? replicas.readLocal(block)
-        : blocks.storage.read(block).catch(async (error: unknown) => {
+        : blocks.readStored(block).catch(async (error: unknown) => {
             const isGone = hasCode(error, "content-lost") || !(await isLive(rawStore, block.id));
             throw isGone
               ? artifactProblem("block-gone", "the block has been deleted, is lost, or is not stored here")

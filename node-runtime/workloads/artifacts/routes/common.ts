@@ -16,7 +16,6 @@ import type { PushLeases } from "../maintenance/push-leases.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
 import type { Mirror } from "../mirror/mirror.ts";
 import { findUpstream, resolveName } from "../mirror/names.ts";
-import type { Monitor } from "../monitor.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
 import type { UrlSigner } from "../signed-urls.ts";
@@ -24,7 +23,6 @@ import type { StorageQuotas } from "../storage-quotas.ts";
 import type { Body, Uploads } from "../uploads.ts";
 
 export interface RouteDeps extends ArtifactContext {
-  readonly monitor: Monitor;
   readonly views: ReadViews;
   readonly links: Links;
   readonly uploads: Uploads;

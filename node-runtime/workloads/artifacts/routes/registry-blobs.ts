@@ -39,7 +39,7 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
       // Ollama fails without a Location, even if the status is 200.
       const location = `/v2/${name}/blobs/${digest}${createDownloadQuery(deps, request, name, digest)}`;
       const headers = { "content-type": "application/octet-stream", "docker-content-digest": digest, location };
-      const isMissing = link === undefined || (await deps.monitor.isLost(view, digest, link.value.class));
+      const isMissing = link === undefined || (await deps.lostBlobs.includes(view, digest, link.value.class));
       const source = isMissing ? await deps.mirror.find(view, name) : undefined;
       if (source !== undefined) {
         await sendFromUpstream(deps, request, reply, { source, view, etag: digest, headers });
@@ -117,7 +117,9 @@ async function isCompleted(deps: RouteDeps, { params, query }: FastifyRequest<Re
   if (!idPattern.test(params.id) || !isDigest(digest)) return false;
   const link = await read(deps.store, keys.link(params.name, digest));
   return (
-    link !== undefined && !(await deps.monitor.isLost(deps.store, digest, link.value.class)) && deps.links.renew(link)
+    link !== undefined &&
+    !(await deps.lostBlobs.includes(deps.store, digest, link.value.class)) &&
+    deps.links.renew(link)
   );
 }
 
@@ -158,6 +160,6 @@ async function mountBlob(
   const dataClass = classOfRepository(deps.config(), name);
   const source = await read(deps.store, keys.link(from, digest));
   if (source?.value.class !== dataClass || !acceptsClass(deps, dataClass)) return false;
-  if (await deps.monitor.isLost(deps.store, digest, dataClass)) return false;
+  if (await deps.lostBlobs.includes(deps.store, digest, dataClass)) return false;
   return (await deps.links.mount(name, digest, dataClass)) !== undefined;
 }

@@ -35,6 +35,11 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
       if (digest === undefined || manifest === undefined) throw notFound();
       if (!(await links.recordPull(view, name, digest))) throw notFound();
       const { mediaType, size, class: dataClass } = manifest.value;
+      if (await deps.lostBlobs.includes(view, digest, dataClass)) {
+        if (source !== undefined) await mirror.repairManifest(source, digest);
+        // Some clients do not push a manifest whose HEAD succeeds. For a lost one, the push is the repair.
+        else if (request.method === "HEAD") throw notFound();
+      }
       const headers = { "content-type": mediaType, "docker-content-digest": digest };
       await sendBlob(deps, request, reply, { view, blob: { digest, size, class: dataClass }, etag: digest, headers });
     },
