@@ -1568,6 +1568,8 @@ export interface ArtifactsStorageArgs {
   /** Directory of the blocks and the cache. Default: `artifacts` in the node's data directory. Apply mode: migrate. */
   directory?: Input<string>;
   s3?: Input<ArtifactsStorageS3Args>;
+  /** Starts or restores the cluster although content is missing from its storage. Set it to the value that the refusal names, which applies only to that loss. Apply mode: hot. */
+  acceptDataLoss?: Input<string>;
 }
 
 /** Any S3-compatible bucket. Each cluster needs its own bucket or prefix. */

@@ -32,6 +32,17 @@ export interface RestoredData {
  */
 export type RestoreVerifier = (restored: RestoredData) => Promise<string>;
 
+/** Only the temporary node of a drill has this key. That node cannot reach the real node's external storage. */
+export const drillKey = "backups/drill-node";
+
+/** A restore whose keys and datasets are verified, and not yet in place. */
+export interface StagedRestore extends Pick<RestoredData, "config" | "entries"> {
+  /** Returns the directory whose files will replace those of a dataset. Undefined if the node keeps its files. */
+  locateStaged: (dataset: string) => string | undefined;
+  onProgress: (text: string) => void;
+  signal: AbortSignal | undefined;
+}
+
 /** Keys that `restore-data` counts, because the operator should know that the backup had them. */
 export interface RestoreNotice {
   prefix: string;
@@ -63,6 +74,11 @@ export interface WorkloadModule {
   commands?: readonly WorkloadCommand[];
   loadRestoreNotice?: () => Promise<RestoreNotice>;
   verifyRestore?: RestoreVerifier;
+  /**
+   * Brings the bulk data that the restored keys refer to into the configured storage.
+   * @throws Error with advice if any is missing, which fails the restore
+   */
+  completeRestore?: (restore: StagedRestore) => Promise<void>;
   /** Selects the V8 and malloc settings in cli/tuned-process.ts. */
   memoryProfile?: MemoryProfile;
 }

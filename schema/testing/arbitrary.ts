@@ -99,6 +99,7 @@ const candidateStrings = [
   "ECDHE-RSA-AES256-GCM-SHA384",
   "maif/",
   "delta-20261121T085200Z-88310-9f2c",
+  "loss-9f2c41d07a3b",
   "x-team=shop",
   "-----BEGIN CERTIFICATE-----",
   "9f2c41d07a3b55e1",

@@ -246,11 +246,13 @@ export async function addGateway(cluster: RunningCluster, config: Config = {}): 
   return setup.id;
 }
 
-/** Returns the paths of all files under a directory, including partial ones. */
+/** Returns the paths of all files under a directory, including partial ones, but not the storage's marker. */
 export async function listFiles(directory: string): Promise<string[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(() => undefined);
   if (entries === undefined) return (await readdir(directory).catch(() => undefined)) ? listFiles(directory) : [];
-  return entries.flatMap((entry) => (entry.isFile() ? [join(entry.parentPath, entry.name)] : []));
+  return entries.flatMap((entry) =>
+    entry.isFile() && entry.name !== "cluster.json" ? [join(entry.parentPath, entry.name)] : [],
+  );
 }
 
 /** Returns the file under a directory that stores this block. */

@@ -14,6 +14,7 @@ import { EmbeddedSeed } from "../../store/embedded/seed.ts";
 import { StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { countProgress } from "../../common/progress.ts";
+import { drillKey } from "../../workloads/module.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline, type Origin } from "../identity.ts";
 import { lastBackup } from "../repository/chain.ts";
@@ -95,6 +96,8 @@ interface StateBuild extends Omit<BuildRequest, "entries" | "finish"> {
   readonly onPage?: ((page: readonly StateEntry[]) => void) | undefined;
   /** Called when all keys are written, before they are read back. */
   readonly onVerify?: () => void;
+  /** Whether the data is for the temporary node of a drill. */
+  readonly isDrill?: boolean;
 }
 
 export interface BuiltState extends StateSummary {
@@ -156,6 +159,7 @@ async function verifyAndRecord(store: Store, expected: StateSummary, build: Stat
     detail: `${found.keys} keys as of ${point.at.toISOString()} (revision ${point.revision} then, ${revision} now)`,
   };
   await recordRestore(store, event, origin);
+  if (build.isDrill === true) await store.txn({ then: [{ operation: "put", key: drillKey, value: "" }] });
   return { ...expected, revision };
 }
 

@@ -137,6 +137,7 @@ async function restoreAndVerify(
   const state = await repository.open(point, dataDir);
   const built = await buildState({
     state,
+    isDrill: true,
     onPage: samples.observe,
     config: throwaway.config,
     directory: dataDir,

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { ForeignDataError } from "../../cluster/data-ownership.ts";
+import { workloadModules } from "../../workloads/registry.ts";
 import type { BackupRepository } from "../repository/repository.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupListing, RestorePoint, RestoreRequest, StateEntry, StateOwner } from "../types.ts";
@@ -162,7 +163,20 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     signal?.throwIfAborted();
     try {
       const stage = (name: string): string => stagingDirectory(locate(name));
-      await repository.restoreDatasets(point, stage, signal).catch((error: unknown) => {
+      const stageData = async (): Promise<void> => {
+        await repository.restoreDatasets(point, stage, signal);
+        await workloadModules
+          .find(({ system }) => system === config.system)
+          ?.completeRestore?.({
+            config,
+            // An opened restore point can be read only once.
+            entries: (await repository.open(point, work.directory)).entries(),
+            locateStaged: (name) => (datasets.replaced.some((each) => each.name === name) ? stage(name) : undefined),
+            onProgress,
+            signal,
+          });
+      };
+      await stageData().catch((error: unknown) => {
         signal?.throwIfAborted();
         throw toRestoreError(error);
       });

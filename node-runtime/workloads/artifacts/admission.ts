@@ -1,4 +1,4 @@
-/** Rejects uploads that are too large or cannot fit, as early as their size is known. */
+/** Rejects uploads that are too large or cannot be stored, as early as their size is known. */
 import { formatSize } from "../../common/format-size.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { ArtifactContext } from "./context.ts";
@@ -32,7 +32,8 @@ export class Admission {
    * @throws ApiProblem
    */
   async reserve(bytes: number): Promise<Reservation> {
-    const { directory, topology } = this.#deps;
+    const { directory, topology, storageGuard } = this.#deps;
+    await storageGuard.beforeWrite();
     if (directory !== undefined && topology.factor >= topology.members.length) {
       const { free } = await directory.measure();
       const reserved = [...this.#reservations].reduce((sum, other) => sum + Math.max(0, other.bytes), 0);

@@ -10,6 +10,7 @@ import type { ArtifactMetrics } from "./metrics.ts";
 import type { BucketOwnership } from "./ownership.ts";
 import type { ReverseIndex } from "./reverse-index.ts";
 import type { ArtifactSettings } from "./settings.ts";
+import type { StorageGuard } from "./storage/guard.ts";
 import type { RepositoryLocks } from "./transactions.ts";
 
 /** What the workload's services, maintenance tasks and routes share. */
@@ -23,6 +24,7 @@ export interface ArtifactContext extends Omit<WorkloadContext, "metrics" | "peer
   readonly blocks: Blocks;
   readonly content: Content;
   readonly lostBlobs: LostBlobs;
+  readonly storageGuard: StorageGuard;
   readonly ownership: BucketOwnership;
   readonly locks: RepositoryLocks;
   readonly reverseIndex: ReverseIndex;

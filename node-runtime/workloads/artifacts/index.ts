@@ -31,6 +31,7 @@ import { createManagedFiles } from "./maintenance/backup.ts";
 import { Collector } from "./maintenance/collector.ts";
 import { DownloadLeases } from "./maintenance/download-leases.ts";
 import { drainMember } from "./maintenance/drain.ts";
+import { OrphanCollector } from "./maintenance/orphans.ts";
 import { PushLeases } from "./maintenance/push-leases.ts";
 import { Repairer } from "./maintenance/repairer.ts";
 import { Scrubber } from "./maintenance/scrubber.ts";
@@ -45,6 +46,7 @@ import { ReadViews } from "./read-view.ts";
 import { artifactRoutes } from "./routes/index.ts";
 import { artifactSettings } from "./settings.ts";
 import { UrlSigner } from "./signed-urls.ts";
+import { StorageGuard } from "./storage/guard.ts";
 import { StorageQuotas } from "./storage-quotas.ts";
 import { RepositoryLocks } from "./transactions.ts";
 import { Uploads } from "./uploads.ts";
@@ -86,6 +88,16 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     onLost: (block) => lostBlobs.record(block),
   });
 
+  let directoryLock: DirectoryLock | undefined;
+  /** @returns false if another node has the lock */
+  const tryLockDirectory = (): boolean => {
+    if (!storesOriginals || options.directory === undefined) return true;
+    directoryLock ??= lockBlockDirectory(options.directory);
+    return directoryLock !== undefined;
+  };
+  const isDirectoryShared = (): boolean => !tryLockDirectory();
+  const storageGuard = new StorageGuard({ ...context, replicas, bucket, directory, isDirectoryShared });
+  const checkBucket = bucket && (() => bucket.check().then(() => storageGuard.requireVerified()));
   const ownership = new BucketOwnership({ ...context, bucket });
   const content = new Content(blocks);
   const locks = new RepositoryLocks(store);
@@ -101,6 +113,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     blocks,
     content,
     lostBlobs,
+    storageGuard,
     ownership,
     locks,
     reverseIndex,
@@ -113,15 +126,12 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const [sweeper, downloads] = [new Sweeper(base), new DownloadLeases(base)];
   const collector = new Collector({ ...parts, sweeper, downloads });
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
-  const monitor = new Monitor(
-    { ...parts, cache, scrubber, sweeper, checkBucket: bucket?.check.bind(bucket) },
-    context.metrics,
-  );
+  const orphans = directory && new OrphanCollector(base, directory);
+  const monitor = new Monitor({ ...parts, cache, scrubber, sweeper, checkBucket }, context.metrics);
   const stopping = new AbortController();
   const [catalog, tokens] = [new Catalog(parts), new Tokens(base)];
   const mirror = new Mirror({ ...parts, catalog, stopping: stopping.signal });
   const loops: Loop[] = [];
-  let directoryLock: DirectoryLock | undefined;
 
   /** @param round returns the delay until it runs again. Default: the poll interval */
   const startLoop = (task: string, round: (signal: AbortSignal) => Promise<unknown>): void => {
@@ -149,11 +159,10 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     name: "artifacts",
     quotaPrefixes: [keys.upload(), keys.links, keys.names],
     start: async () => {
+      await storageGuard.waitUntilUsable();
       await tokens.start();
       await files.prepare();
-      if (storesOriginals && options.directory !== undefined) {
-        directoryLock ??= lockBlockDirectory(options.directory);
-      }
+      tryLockDirectory();
       startLoop("checking the members", () => topology.refresh("stale"));
       startLoop("following the store", (signal) => feed.follow(signal));
       startLoop("loading the key of tokens", () => tokens.refreshKey());
@@ -161,6 +170,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       startLoop("counting lost blobs", () => lostBlobs.refresh());
       startLoop("checking lost blobs", (signal) => lostBlobs.recheck(signal));
       startLoop("checking the bucket", () => monitor.checkBucket());
+      startLoop("marking the storage", () => storageGuard.maintain());
       // Standby regions must receive a restored cluster's identity before a failover, even if it is idle.
       startLoop("identifying the cluster", async () => {
         if (bucket !== undefined && !context.outOfStep()) await ownership.ensureIdentity();
@@ -176,6 +186,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
       startLoop("garbage collection", collectIfDue);
       startLoop("deleting blocks", (signal) => sweeper.run(signal));
       if (cache !== undefined) startLoop("maintaining the cache", (signal) => cache.maintain(signal));
+      if (orphans !== undefined) startLoop("deleting orphaned blocks", (signal) => orphans.run(signal));
       if (scrubber === undefined) return;
       startLoop("scrubbing", (signal) => scrubber.tick(signal));
       startLoop("checking new blocks", (signal) => scrubber.follow(signal));
@@ -204,7 +215,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
     formatVersion: () => protocolVersion,
     rewriteUrl: escapeName,
     sharedBlockDirectory: files.root,
-    managedFiles: createManagedFiles(context, storage),
+    managedFiles: createManagedFiles(base, storage),
     beforeReplication: async (batch) => {
       await ownership.followPrimary();
       return prepareReplica(base, batch);

@@ -139,6 +139,27 @@ export interface DrainRecord {
   readonly until: number;
 }
 
+/** The options of `artifacts.storage.s3` that say where the objects are. */
+export interface BucketLocation {
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly region: string;
+  readonly pathStyle: boolean;
+  readonly endpoint?: string | undefined;
+}
+
+/** The block storage that holds the content (`storage/guard.ts`). */
+export interface StorageRecord {
+  /** Random. The storage's marker has it too. */
+  readonly id: string;
+  /** The IDs from before a restore, whose directories the members inherit. */
+  readonly predecessors: readonly string[];
+  /** Undefined with the backend filesystem. */
+  readonly bucket?: BucketLocation;
+  /** The operator has given up the content that was stored up to this revision. */
+  readonly lostUpTo?: number;
+}
+
 /** A key whose value is the JSON of a `Value`. */
 export type Key<Value> = string & { readonly value?: Value };
 
@@ -174,6 +195,10 @@ export const keys = {
   identity: `${content}identity` as Key<string>,
   /** Not backed up: a restored cluster that lacks it still has the identity of its source. */
   identified: `${local}identified` as Key<true>,
+  /** Backed up but not replicated, because each region may have its own bucket. */
+  storage: "artifacts/storage/record" as Key<StorageRecord>,
+  /** Not backed up: without it, the record describes the storage of the restore's source. */
+  storageConfirmed: `${local}storage-confirmed` as Key<true>,
   /** In a standby region: a blob that the primary has released, and that local restore points may still need. */
   localGarbage: (id = ""): Key<GarbageRecord> => `${local}garbage/${id}`,
   sweep: (id = ""): Key<SweepRecord> => `${local}sweep/${id}`,

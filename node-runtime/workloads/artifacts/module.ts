@@ -10,5 +10,6 @@ export const artifactsModule: WorkloadModule = {
   },
   apiTags: [{ name: "artifacts", description: "Files, versions and tags. The OCI distribution API is under /v2/" }],
   verifyRestore: async (restored) => (await import("./maintenance/backup.ts")).verifyRestore(restored),
+  completeRestore: async (restore) => (await import("./storage/restore.ts")).completeRestore(restore),
   memoryProfile: "blobs",
 };

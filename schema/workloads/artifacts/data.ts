@@ -15,6 +15,7 @@ export const data: WorkloadData = {
       replication: "standby",
       isClientWrite: (key) => /^artifacts\/names\/(?:tags|manifests)\//.test(key),
     },
+    { prefix: "artifacts/storage/", backup: true, replication: "regional" },
     { prefix: "artifacts/local/", backup: false, replication: "regional" },
   ],
   datasets: [

@@ -19,7 +19,8 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   registry,
   routes,
   permissions: { "artifacts:pull": "data:read", "artifacts:push": "data:write", "artifacts:delete": "data:write" },
-  bucket: ({ artifacts: { storage } }) => (storage.backend === "s3" ? storage.s3 : undefined),
+  bucket: ({ artifacts: { storage }, restore }) =>
+    storage.backend === "s3" || (restore !== undefined && storage.s3.bucket !== undefined) ? storage.s3 : undefined,
   egress: ({ artifacts: { upstreams = [] } }) => upstreams.map(getUpstreamUrl),
   rules,
   clusterRules,

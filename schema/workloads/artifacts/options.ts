@@ -92,6 +92,12 @@ const storage = section(
       example: "/var/lib/maif/artifacts",
     }),
     s3: s3.prefault({}),
+    acceptDataLoss: option(matching(/^loss-[0-9a-f]{12}$/, "the value that the refusal names").optional(), {
+      description:
+        "Starts or restores the cluster although content is missing from its storage. Set it to the value that the refusal names, which applies only to that loss.",
+      apply: "hot",
+      example: "loss-9f2c41d07a3b",
+    }),
   },
 );
 

@@ -73,10 +73,10 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "artifact-bucket-is-used",
     severity: "warning",
-    description: "A bucket is used only with the backend s3.",
-    reads: ["artifacts.storage"],
-    check: ({ artifacts: { storage } }) =>
-      violationIf(storage.backend !== "s3" && storage.s3.bucket !== undefined, {
+    description: "A bucket is used only with the backend s3, or as the source of a restore.",
+    reads: ["artifacts.storage", "restore"],
+    check: ({ artifacts: { storage }, restore }) =>
+      violationIf(storage.backend !== "s3" && storage.s3.bucket !== undefined && restore === undefined, {
         path: "artifacts.storage.s3.bucket",
         message: "the bucket has no effect: the backend filesystem stores blocks on the members' disks",
         want: "artifacts.storage.backend: s3",

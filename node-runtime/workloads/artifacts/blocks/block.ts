@@ -30,6 +30,12 @@ export interface BlockStorage {
   remove(id: string, onDeleted: (bytes: number) => void): Promise<void>;
 }
 
+/** Whether a file or object of the block's size exists. It is fastest if the blocks come in the order of their IDs. */
+export type BlockLookup = (block: BlockRef) => Promise<boolean>;
+
+/** The file or object beside the blocks that says whose they are (`storage/identity.ts`). */
+export const markerName = "cluster.json";
+
 export const idPattern = /^[0-9a-f]{32}-(?:public|sensitive|compliance)$/;
 
 /**
@@ -104,9 +110,14 @@ export function* listBlocks(
   }
 }
 
+/** @param key under `keys.blockLists` */
+export function idOfBlockList(key: string): string {
+  return key.slice(keys.blockLists.length, key.lastIndexOf("/"));
+}
+
 /** Decodes an entry under `keys.blockLists`. */
 export function decodeBlockList({ key, value }: Pick<Entry, "key" | "value">): { id: string; blocks: BlockRef[] } {
-  const id = key.slice(keys.blockLists.length, key.lastIndexOf("/"));
+  const id = idOfBlockList(key);
   return { id, blocks: [...listBlocks(id, Buffer.from(value, "base64"))] };
 }
 

@@ -1,4 +1,5 @@
 /** Blocks as the objects of an S3 bucket. */
+import { dirname } from "node:path/posix";
 import { GetObjectCommand, HeadObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { StoreOwner } from "../../../object-store/object-store.ts";
@@ -7,7 +8,7 @@ import { isMissing } from "../../../object-store/s3/errors.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../problems.ts";
 import type { ArtifactSettings } from "../settings.ts";
-import { type BlockRef, type BlockStorage, folderOf, pathOf } from "./block.ts";
+import { type BlockLookup, type BlockRef, type BlockStorage, folderOf, markerName, pathOf } from "./block.ts";
 import { collect } from "./peers.ts";
 import { recycle } from "./pool.ts";
 import { verifyBlock } from "./verify.ts";
@@ -111,25 +112,31 @@ export class Bucket implements BlockStorage {
     });
   }
 
-  /** Returns the identity of the last cluster that took ownership, if any has. */
-  readOwner(): Promise<string | undefined> {
-    return this.#client.run(`reading ${ownerObject}`, async () => {
-      try {
-        const { Body } = await this.#client.s3.send(new GetObjectCommand(this.#client.address(ownerObject)));
-        return (await Body?.transformToString()) ?? "";
-      } catch (error) {
-        if (isMissing(error)) return undefined;
-        throw error;
-      }
-    });
+  /** It lists the blobs whose IDs start alike together, which needs far fewer requests than {@link has}. */
+  createLookup(): BlockLookup {
+    let listed = { folder: "", sizes: new Map<string, number>() };
+    return async (block) => {
+      const folder = `${dirname(folderOf(block.id))}/`;
+      if (listed.folder !== folder) listed = { folder, sizes: await this.#listSizes(folder) };
+      return listed.sizes.get(pathOf(block)) === block.size;
+    };
   }
 
-  async writeOwner(identity: string): Promise<void> {
-    const command = new PutObjectCommand({
-      ...this.#client.address(ownerObject),
-      ...bodyWithMd5(Buffer.from(identity)),
-    });
-    await this.#client.run(`writing ${ownerObject}`, () => this.#client.s3.send(command));
+  /** Returns the identity of the last cluster that took ownership, if any has. */
+  readOwner(): Promise<string | undefined> {
+    return this.#readText(ownerObject);
+  }
+
+  writeOwner(identity: string): Promise<void> {
+    return this.#writeText(ownerObject, identity);
+  }
+
+  readMarker(): Promise<string | undefined> {
+    return this.#readText(markerName);
+  }
+
+  writeMarker(text: string): Promise<void> {
+    return this.#writeText(markerName, text);
   }
 
   /** @throws ApiProblem if the bucket cannot be listed */
@@ -139,5 +146,32 @@ export class Bucket implements BlockStorage {
 
   close(): void {
     this.#client.close();
+  }
+
+  #listSizes(folder: string): Promise<Map<string, number>> {
+    return this.#client.run(`listing ${folder}`, async () => {
+      const sizes = new Map<string, number>();
+      for await (const { Key = "", Size = 0 } of this.#client.objects(folder)) {
+        sizes.set(Key.slice(this.#client.prefix.length), Size);
+      }
+      return sizes;
+    });
+  }
+
+  #readText(name: string): Promise<string | undefined> {
+    return this.#client.run(`reading ${name}`, async () => {
+      try {
+        const { Body } = await this.#client.s3.send(new GetObjectCommand(this.#client.address(name)));
+        return (await Body?.transformToString()) ?? "";
+      } catch (error) {
+        if (isMissing(error)) return undefined;
+        throw error;
+      }
+    });
+  }
+
+  async #writeText(name: string, text: string): Promise<void> {
+    const command = new PutObjectCommand({ ...this.#client.address(name), ...bodyWithMd5(Buffer.from(text)) });
+    await this.#client.run(`writing ${name}`, () => this.#client.s3.send(command));
   }
 }

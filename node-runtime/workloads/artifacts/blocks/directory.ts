@@ -1,9 +1,9 @@
 /** Block files in a directory. It does not verify them. */
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from "node:fs/promises";
+import { mkdir, open, readdir, readFile, rename, rm, rmdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { ignoreMissing, syncDirectories } from "../../../common/files.ts";
-import { type BlockRef, folderOf, pathOf } from "./block.ts";
+import { ignoreMissing, replaceFile, syncDirectories } from "../../../common/files.ts";
+import { type BlockRef, folderOf, idPattern, markerName, pathOf } from "./block.ts";
 import { allocate } from "./pool.ts";
 
 /** The store may share the disk, and must not run out of space because of blocks. */
@@ -64,6 +64,30 @@ export class BlockDirectory {
   /** Returns the hashes of a blob's files. */
   async list(id: string): Promise<Set<string>> {
     return new Set(await readdir(join(this.root, folderOf(id))).catch(ignoreMissing));
+  }
+
+  /** Whether a file of the block's size exists. */
+  async has(block: BlockRef): Promise<boolean> {
+    return (await stat(join(this.root, pathOf(block))).catch(ignoreMissing))?.size === block.size;
+  }
+
+  /** Yields the IDs of the blobs whose folders have not changed since a time. */
+  async *listBlobs(unchangedSince: number): AsyncGenerator<string, void> {
+    for (const parent of await readdir(this.root)) {
+      for (const id of /^[0-9a-f]{2}$/.test(parent) ? await readdir(join(this.root, parent)) : []) {
+        const folder = idPattern.test(id) ? await stat(join(this.root, parent, id)).catch(ignoreMissing) : undefined;
+        if (folder !== undefined && folder.mtimeMs <= unchangedSince) yield id;
+      }
+    }
+  }
+
+  readMarker(): Promise<string | undefined> {
+    return readFile(join(this.root, markerName), "utf8").catch(ignoreMissing);
+  }
+
+  async writeMarker(text: string): Promise<void> {
+    await this.prepare();
+    await replaceFile(join(this.root, markerName), text, 0o640);
   }
 
   /** @param path as from `pathOf` */

@@ -55,6 +55,11 @@ export class Replicas implements BlockStorage {
     return bytes;
   }
 
+  /** Like {@link read}, but neither repairs this member's copy nor reports it as missing. */
+  async peek(block: BlockRef): Promise<Buffer> {
+    return (await this.readLocal(block)) ?? this.#readFromPeers(block);
+  }
+
   /** Undefined if this node has no intact copy. A corrupted file is kept until there is a replacement. */
   async readLocal(block: BlockRef): Promise<Buffer | undefined> {
     const { directory, metrics, log } = this.#deps;

@@ -5,24 +5,30 @@ import { formatSize } from "../../../common/format-size.ts";
 import { setProgress } from "../../../common/progress.ts";
 import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { RestoredData } from "../../module.ts";
-import type { ManagedFile, ManagedFiles, WorkloadContext } from "../../workload.ts";
+import type { ManagedFile, ManagedFiles } from "../../workload.ts";
 import { type BlockRef, type BlockStorage, classOf, decodeBlockList, isIntact, pathOf } from "../blocks/block.ts";
 import { BlockDirectory } from "../blocks/directory.ts";
-import { type BlobRecord, keys, scan } from "../layout.ts";
+import type { ArtifactContext } from "../context.ts";
+import { keys, scan } from "../layout.ts";
 import { isExpectedHere } from "../placement.ts";
 import { hasCode } from "../problems.ts";
+import { listInventory, readInventory } from "../storage/inventory.ts";
 
 const blocksFolder = "artifacts/blocks";
 const concurrentReads = 8;
 
 /** The store says which blocks exist, because the member that writes the backup may not have all of them. */
 export function createManagedFiles(
-  { rawStore: store, config, restorePoints }: Pick<WorkloadContext, "rawStore" | "config" | "restorePoints">,
+  { rawStore: store, config, restorePoints, storageGuard }: ArtifactContext,
   storage: BlockStorage,
 ): ManagedFiles {
   return {
     list: async () => {
-      if (config().artifacts.storage.backend === "s3") return [];
+      if (config().artifacts.storage.backend === "s3") {
+        // If the content is on the members' disks after all, a backup without it must not become the latest.
+        await storageGuard.requireUsable();
+        return [];
+      }
       const { newestBackup } = await restorePoints();
       // Blobs are read before garbage, so that one that is deleted meanwhile is seen at least once.
       const isOptional = new Map<string, boolean>();
@@ -65,40 +71,26 @@ export async function verifyRestore({ config, dataDirectory, entries, signal }: 
       throw new Error(`the backup has no intact block ${pathOf(block)}`);
     }
   };
-  // The keys of blobs sort before the lists of their blocks.
-  const blobs = new Map<string, { digest: string; unverified: number }>();
-  async function* listBlocks() {
-    for await (const page of entries) {
-      for (const entry of page) {
-        if (entry.key.startsWith(keys.blobs)) {
-          const { id, size } = JSON.parse(entry.value) as BlobRecord;
-          const digest = entry.key.slice(keys.blobs.length, entry.key.indexOf("@"));
-          if (isExpectedHere(config, classOf(id))) blobs.set(id, { digest, unverified: size });
-        }
-        for (const block of entry.key.startsWith(keys.blockLists) ? decodeBlockList(entry).blocks : []) {
-          const blob = blobs.get(block.id);
-          if (blob === undefined) break;
-          yield { blob, block };
-        }
-      }
-    }
-  }
+  const inventory = await readInventory(config, entries);
+  const verified = new Map<string, number>();
   let bytes = 0;
   try {
-    await forEachConcurrently(listBlocks(), concurrentReads, async ({ blob, block }) => {
+    await forEachConcurrently(listInventory(inventory), concurrentReads, async ({ digest, block }) => {
       signal.throwIfAborted();
       await verify(block).catch((error: unknown) => {
         const { message } = ((error as Error).cause ?? error) as Error;
-        throw new Error(`blob ${blob.digest} cannot be read: ${message}`);
+        throw new Error(`blob ${digest} cannot be read: ${message}`);
       });
-      blob.unverified -= block.size;
+      verified.set(block.id, (verified.get(block.id) ?? 0) + block.size);
       bytes += block.size;
       setProgress("bytes of blobs verified", bytes);
     });
   } finally {
     bucket?.close();
   }
-  const incomplete = [...blobs.values()].find(({ unverified }) => unverified !== 0);
-  if (incomplete !== undefined) throw new Error(`the list of blocks of blob ${incomplete.digest} is incomplete`);
+  const { blobs } = inventory;
+  for (const [id, { digest, size }] of blobs) {
+    if ((verified.get(id) ?? 0) !== size) throw new Error(`the list of blocks of blob ${digest} is incomplete`);
+  }
   return `verified ${blobs.size} blobs (${formatSize(bytes)}) in ${bucket === undefined ? "the backup" : "the bucket"}`;
 }

@@ -9,10 +9,11 @@ import { isExpectedHere } from "../placement.ts";
 const concurrentDownloads = 4;
 
 export async function prepareReplica(
-  { rawStore, config, blocks, now }: ArtifactContext,
+  { rawStore, config, blocks, storageGuard, now }: ArtifactContext,
   { changes, download }: ReplicationBatch,
 ): Promise<AfterReplication> {
   const copy = async (block: BlockRef): Promise<void> => {
+    await storageGuard.beforeWrite();
     // The regions may share a bucket, or an earlier attempt may have copied it.
     if (await blocks.storage.has(block, false)) return;
     const bytes = await download(regionBlockUrl(block));

@@ -38,7 +38,7 @@ export function adminRoutes(parent: FastifyInstance, deps: RouteDeps): void {
 /** A block's hash is in the path, so a signature need not cover the body. */
 function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { replicas, blocks, rawStore } = deps;
+  const { replicas, blocks, storageGuard, rawStore } = deps;
   const options = {
     url: `${blocksPath}/:id/:hash`,
     config: {
@@ -89,6 +89,7 @@ function blockRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       const bytes = await collect(readBody(deps, request).chunks, block.size);
       if (!(await isIntact(block, bytes)))
         throw artifactProblem("invalid-digest", "the block was corrupted in transit");
+      await storageGuard.beforeWrite();
       await replicas.writeLocal(block, bytes);
       recycle(bytes);
       return reply.code(204).send();
