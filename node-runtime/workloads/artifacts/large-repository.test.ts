@@ -87,7 +87,7 @@ test("downloads share a memory budget, which those that end early give back", as
   await store.txn({ then: [{ operation: "put", key: keys.blockList("b", 0), value: encodeBlockList(blocks) }] });
   let [held, most] = [0, 0];
   const read = () => Promise.resolve(Buffer.alloc(1, (most = Math.max(most, (held += 1)))));
-  const content = new Content({ storage: { read } } as never, 3 * size);
+  const content = new Content({ readStored: read } as never, 3 * size);
   const download = async (count: number) => {
     let received = 0;
     for await (const bytes of content.readStored(store, "b", 20 * size)) {
