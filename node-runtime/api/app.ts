@@ -38,6 +38,7 @@ import { watchRoutes } from "./key-value/watch-routes.ts";
 import { loadRoutes } from "./load.ts";
 import { registerLoadShedding } from "./load-shedding.ts";
 import { loginRoutes } from "./login.ts";
+import { dataDigestRoutes, readOnlyRoutes } from "./move.ts";
 import { registerOpenApi } from "./openapi.ts";
 import { p2pRoutes } from "./p2p.ts";
 import { pprofRoutes } from "./pprof.ts";
@@ -56,7 +57,15 @@ const scopes: readonly (readonly AddRoutes[])[] = [
   [
     ...[probeRoutes, healthRoutes, statusRoutes, loadRoutes, loginRoutes, clusterRoutes, consensusRoutes, eventRoutes],
     ...[adminNodeRoutes, p2pRoutes, configRoutes, faultToleranceRoutes, predictionRoutes, backupRoutes, debugRoutes],
-    ...[profileRoutes, pprofRoutes, heapSnapshotRoutes, regionRoutes, statusPageRoutes],
+    ...[
+      profileRoutes,
+      pprofRoutes,
+      heapSnapshotRoutes,
+      regionRoutes,
+      statusPageRoutes,
+      readOnlyRoutes,
+      dataDigestRoutes,
+    ],
     (scope, { formation }) => {
       formationRoutes(scope, formation);
     },

@@ -20,6 +20,7 @@ import type { AuditLog } from "../http/audit-log.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
 import type { BackupService } from "../backup/service.ts";
 import type { Cluster, ClusterHandle } from "../cluster/cluster.ts";
+import type { ReadOnlyMode } from "../cluster/read-only-mode.ts";
 import { SingleNodeCluster } from "../cluster/single-node-cluster.ts";
 import type { NodeCredentials } from "../cluster/credential-rotation/credential-rotator.ts";
 import type { FormationDeps } from "../cluster/formation/routes.ts";
@@ -62,6 +63,9 @@ export interface AppDeps {
   /** The Raft term. On a single node, the number of starts on this data. */
   term: () => number;
   store: DeferredStore;
+  /** The view of the store that clients use. It rejects writes in a standby region, and in read-only mode. */
+  clientStore: Store;
+  readOnly: ReadOnlyMode;
   slot: WorkloadSlot;
   workloadModules: readonly WorkloadModule[];
   meter: RequestMeter;
@@ -90,10 +94,6 @@ export interface AppDeps {
   /** Called with the number of open watches. */
   onWatches: (open: number) => void;
   now: () => number;
-}
-
-export function getClientStore({ regions, store }: Pick<AppDeps, "regions" | "store">): Store {
-  return regions?.store ?? store;
 }
 
 /** This node's own report. Undefined if all of the workload's data is in the store. */

@@ -6,6 +6,7 @@ import { type BackupStatus, readBackupStatus } from "../backup/status.ts";
 import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
 import { redundancyCheck } from "../cluster/membership/member-views.ts";
+import type { ReadOnlyMode } from "../cluster/read-only-mode.ts";
 import { type LiveConfig, getRedactedReloadError } from "../config/live-config.ts";
 import { StoreClosedError } from "../store/errors.ts";
 import type { StoreStatus } from "../store/store.ts";
@@ -24,6 +25,7 @@ interface HealthSources {
   loop: Pick<EventLoopMonitor, "delay" | "stuck">;
   config: LiveConfig;
   backups: Pick<BackupService, "describeLag">;
+  readOnly: Pick<ReadOnlyMode, "health">;
   /** Undefined with the embedded engine. */
   cluster?: ClusterHandle | undefined;
   certificates: Pick<CertificateSet, "health">;
@@ -67,6 +69,11 @@ function describeBackupProblem(status: BackupStatus, backups: HealthSources["bac
   return "earlier backups are missing from the backup location (see quorumkit-node backups)";
 }
 
+/** Limitations of the whole cluster, which are no reason to avoid or restart this node. */
+async function runClusterChecks(sources: HealthSources): Promise<HealthCheck[]> {
+  return [...sources.readOnly.health(), ...(await backupCheck(sources))];
+}
+
 function collectReasons(checks: readonly HealthCheck[]): string[] {
   return checks.flatMap(({ reason }) => reason ?? []);
 }
@@ -93,7 +100,7 @@ export async function evaluateReadiness(sources: HealthSources): Promise<{ ready
       const { engine, lastError } = probe.status;
       const isShared = engine === "embedded" || sharedFailures.has(lastError?.code ?? "");
       if (reason !== undefined) (isShared ? warnings : blocking).push(reason);
-      warnings.push(...collectReasons(await backupCheck(sources)));
+      warnings.push(...collectReasons(await runClusterChecks(sources)));
     }
   }
   return { ready: blocking.length === 0, reasons: [...blocking, ...warnings] };
@@ -124,7 +131,7 @@ export async function evaluateLiveness(
       const reason = unhealthyReason(probe.status);
       const closed = probe.status.lastError?.code === "store_closed";
       if (reason !== undefined) (closed ? fatal : warnings).push(reason);
-      warnings.push(...collectReasons(await backupCheck(sources)));
+      warnings.push(...collectReasons(await runClusterChecks(sources)));
     }
     const { reason: clock } = checkClock(sources);
     if (clock !== undefined) warnings.push(clock);
@@ -155,7 +162,7 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   } else {
     checks.push({ name: "config", status: "healthy", details: { generation: config.generation } });
   }
-  checks.push(...(await backupCheck(sources)));
+  checks.push(...(await runClusterChecks(sources)));
   const certificates = sources.certificates.health();
   if (certificates !== undefined) checks.push(certificates);
   const quorum = sources.cluster?.current?.quorumCheck();

@@ -14,6 +14,8 @@ export const eventIdsPrefix = "cluster/event-ids/";
 export const rosterKey = "cluster/roster";
 /** Records who requested a leadership transfer. */
 export const leadershipIntentKey = "cluster/intent/leadership";
+/** Exists while the cluster is read-only. Backups omit all keys under `node/`, so a restored copy accepts writes. */
+export const readOnlyKey = "node/read-only";
 
 const sequenceDigits = 16;
 

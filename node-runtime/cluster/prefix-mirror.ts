@@ -27,7 +27,7 @@ interface PrefixMirrorOptions<Value> {
   /** Called for every change after the initial list. */
   onChange?: (change: MirrorChange<Value>) => void;
   /** Called on failures. The mirror retries automatically. */
-  onError: (error: unknown) => void;
+  onError: (error: unknown, consecutiveFailures: number) => void;
   /** If false, the mirror stays empty until `start` is called. Default true. */
   autoStart?: boolean;
 }

@@ -185,6 +185,7 @@ const unloggedCodes: ReadonlySet<string> = new Set<ProblemCode>([
   "not-ready",
   "shutting-down",
   "no-primary",
+  "read-only",
   // A log line for each shed request would add to the load.
   "overloaded",
 ]);

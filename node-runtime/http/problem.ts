@@ -52,6 +52,7 @@ export const problemCodes = {
   "no-quorum": { status: 503, title: "The node cannot reach a majority of the members" },
   "no-primary": { status: 503, title: "This region is not the primary, and no primary is known" },
   "store-unavailable": { status: 503, title: "The store is not accepting writes" },
+  "read-only": { status: 503, title: "The cluster is read-only" },
   overloaded: { status: 503, title: "The node is overloaded" },
   "deadline-exceeded": { status: 504, title: "The operation timed out" },
 } as const satisfies Record<string, ProblemType>;

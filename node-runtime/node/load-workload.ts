@@ -4,6 +4,7 @@ import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workl
 import type { AppDeps, WorkloadSlot } from "../api/deps.ts";
 import { isRestored } from "../backup/identity.ts";
 import { readPeerTls } from "../cluster/peer-auth/peer-tls.ts";
+import { ReadOnlyMode, rejectWritesIfReadOnly } from "../cluster/read-only-mode.ts";
 import { StoreUnavailableError } from "../store/errors.ts";
 import { importKey, type Offload, offloadedStore } from "../store/offloaded-store.ts";
 import type { Store } from "../store/store.ts";
@@ -20,6 +21,8 @@ export interface LoadedWorkload {
   /** The view of the store that resolves offloaded values. Undefined if the store cannot have any. */
   offloaded: { store: Store; prefix: string } | undefined;
   regions: Regions | undefined;
+  readOnly: ReadOnlyMode;
+  clientStore: Store;
 }
 
 /** @param services must not be called before the node has been assembled */
@@ -35,19 +38,21 @@ export async function loadWorkload(core: NodeCore, services: () => AppDeps): Pro
     store: values,
     beforeReplication: (batch) => services().slot.workload.beforeReplication?.(batch),
   });
-  const context = createContext(core, values, regions, services);
+  const primaryStore = regions?.store ?? values;
+  const readOnly = new ReadOnlyMode({ ...core, primaryStore });
+  const context = createContext(core, { values, regions, readOnly }, services);
   const declared = getWorkload(config.system).engine;
   const engine =
     declared?.settings(config).managed === true
       ? new EngineSupervisor({ engine: declared, config: context.config, log: core.log, environment: process.env })
       : undefined;
-  return { slot: { engine, workload: create({ ...context, engine }) }, offloaded, regions };
+  const slot = { engine, workload: create({ ...context, engine }) };
+  return { slot, offloaded, regions, readOnly, clientStore: rejectWritesIfReadOnly(primaryStore) };
 }
 
 function createContext(
   core: NodeCore,
-  values: Store,
-  regions: Regions | undefined,
+  { values, regions, readOnly }: Pick<LoadedWorkload, "regions" | "readOnly"> & { values: Store },
   services: () => AppDeps,
 ): Omit<WorkloadContext, "engine"> {
   const { config, store, cluster, guard, state, signer, now, clockOffset } = core;
@@ -61,7 +66,7 @@ function createContext(
     quotas: core.quotas,
     term: core.term,
     config: () => config.current,
-    store: restrictWrites(fenced?.store ?? values, prefixes),
+    store: restrictWrites(rejectWritesIfReadOnly(fenced?.store ?? values), prefixes),
     apiKeys: () => config.credentials.apiKeys.map((key) => ({ name: key.name, quotas: key.quotas })),
     localStore: {
       range: (range) => values.range(range),
@@ -81,7 +86,9 @@ function createContext(
     startup: { signal: core.stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),
     outOfStep: () =>
-      clockOffset() !== 0 || (fenced !== undefined && fenced.region.roleTracker.primaryRevision() === undefined),
+      clockOffset() !== 0 ||
+      readOnly.isEnabled ||
+      (fenced !== undefined && fenced.region.roleTracker.primaryRevision() === undefined),
     onConfig: (listener) => config.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,

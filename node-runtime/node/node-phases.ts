@@ -121,6 +121,7 @@ export function createPhases(node: NodeComponents): StartPhase[] {
     recoveryPhase(node.recovery),
     cleanupPhase(node.deps),
     ...(node.regions === undefined ? [] : [regionsPhase(node.regions)]),
+    node.readOnly.phase,
     workloadPhase(node),
     servingPhase(node),
   ];

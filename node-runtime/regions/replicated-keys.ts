@@ -1,13 +1,16 @@
 /** The keys that are replicated to standby regions. Events, quotas and logins are regional. */
 import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema/internal/workloads.ts";
 import { StateDigest } from "../backup/repository/state-digest.ts";
+import { readOnlyKey } from "../cluster/keys.ts";
 import { compareKeys } from "../store/keys.ts";
 import { type Page, pagesWithPrefix } from "../store/pages.ts";
 import type { Store } from "../store/store.ts";
 
 /** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
-const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite">[] = [
+const replicated: readonly { prefix: string; isClientWrite: ReplicatedKeyspace["isClientWrite"] }[] = [
   { prefix: "kv/", isClientWrite: () => true },
+  // A read-only cluster must stay so after a failover.
+  { prefix: readOnlyKey, isClientWrite: () => false },
   ...keyspaces.filter((keyspace) => keyspace.replication === "standby"),
 ];
 

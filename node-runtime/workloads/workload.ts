@@ -89,13 +89,17 @@ export interface WorkloadContext {
    * @returns a function that unsubscribes
    */
   onConfig: (listener: () => void) => () => void;
+  /** It rejects every write with an ApiProblem while the cluster is read-only. */
   store: Store;
   /**
    * For following the store across a failover. The revisions of `store` jump when a standby region is promoted, and these do
    * not. Adding `revisionShift()` converts one of them to a revision of `store`.
    */
   localStore: Pick<Store, "range" | "watch"> & { revisionShift: () => number };
-  /** For maintaining offloaded values: it shows references instead of resolving them, and a standby can write to it too. */
+  /**
+   * For upkeep that leaves the clients' data unchanged: a standby and a read-only cluster can write to it too. It shows the
+   * references of offloaded values instead of resolving them.
+   */
   rawStore: Store;
   /** Whether this node leads its cluster, the IDs of the members, and all nodes. The lists are empty until it has joined. */
   cluster: { isLeader: () => boolean; members: () => readonly string[]; nodes: () => readonly ClusterNode[] };
@@ -123,7 +127,7 @@ export interface WorkloadContext {
   quotas: Quotas;
   /** The cluster's time, in milliseconds since the epoch. */
   now: () => number;
-  /** Whether this host's clock is skewed or its region is not the primary. Other nodes then run time-driven work. */
+  /** Whether time-driven work must pause: this host's clock is skewed, its region is a standby, or the cluster is read-only. */
   outOfStep: () => boolean;
   /** The Raft term, which changes with each election. */
   term: () => number;

@@ -75,6 +75,7 @@ export async function startModelNode(
       records: changes,
       nodeId,
       store,
+      rawStore: store,
       metrics,
       log,
       now: Date.now,

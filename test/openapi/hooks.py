@@ -11,7 +11,11 @@ from schemathesis.core.failures import Failure
 from schemathesis.openapi.checks import EnsureResourceAvailability
 
 # Without the opposite request, the operations that are tested later would only respond with 503.
-OPPOSITES: dict[str, str] = {"/maintenance/enable": "/maintenance/disable", "/drain": "/undrain"}
+OPPOSITES: dict[str, str] = {
+    "/maintenance/enable": "/maintenance/disable",
+    "/read-only/enable": "/read-only/disable",
+    "/drain": "/undrain",
+}
 
 purged_task_ids: set[str] = set()
 

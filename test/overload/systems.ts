@@ -104,7 +104,7 @@ const prepare: Record<System, (send: data.Send) => Promise<Examples>> = {
 };
 
 /** These wait or pause the node on purpose, or would make all later requests cheap. */
-const skipped = /\/debug\/(?:profile|pprof)|maintenance\/enable|\/drain|in wait_seconds/;
+const skipped = /\/debug\/(?:profile|pprof)|(?:maintenance|read-only)\/enable|\/drain|in wait_seconds/;
 
 function getMaxBody(system: System, operation: string): number {
   if (/^POST \/api\/v1\/(?:documents(?:\/batch)?|vectors)$/.test(operation)) return 100 * mebibyte;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
+import { readOnlyPath } from "@quorumkit/schema/internal/node-api/move.ts";
 import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
@@ -152,12 +153,20 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
     }
     assert.deepEqual(await readAll(fixture, east), ["first"]);
 
+    await east.client(`${readOnlyPath}/enable`, { method: "POST" });
+    await until("west reports the read-only mode", 180_000, async () => {
+      const { reasons } = (await west.client("/api/v1/health")).body as { reasons: string[] };
+      return reasons.some((reason) => reason.includes("read-only")) || undefined;
+    });
     await east.stop("SIGKILL");
     await west.untilRegion("west is promoted", ({ writable }) => writable);
     assert.deepEqual(await readAll(fixture, west), [
       ...(isReplicated ? ["first"] : []),
       ...(isFenced ? [] : ["second"]),
     ]);
+    const rejected = await fixture.write(west.client, "third");
+    assert.equal((rejected.body as { code: unknown }).code, "read-only", "the mode survives the failover");
+    await west.client(`${readOnlyPath}/disable`, { method: "POST" });
     await write(fixture, west, "third");
   });
 }

@@ -9,7 +9,7 @@ import { acceptRawJson, decodeJsonText } from "../../http/json-body.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { Consistency, Store } from "../../store/store.ts";
-import { type App, type AppDeps, getClientStore } from "../deps.ts";
+import type { App, AppDeps } from "../deps.ts";
 import {
   checkKey,
   type Condition,
@@ -97,7 +97,7 @@ export function keyValueRoutes(app: App, deps: AppDeps): void {
 }
 
 function readRoutes(app: App, deps: AppDeps): void {
-  const store = getClientStore(deps);
+  const store = deps.clientStore;
   app.get(
     "/api/v1/kv/*",
     {
@@ -148,7 +148,7 @@ function readRoutes(app: App, deps: AppDeps): void {
 }
 
 function writeRoutes(app: App, deps: AppDeps): void {
-  const store = getClientStore(deps);
+  const store = deps.clientStore;
   const maxBytes = liveSettings(
     () => deps.config.current,
     (config) => parseSize(getKeyValueLimits(config).maxValueSize),

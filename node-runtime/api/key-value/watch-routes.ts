@@ -12,7 +12,7 @@ import { ApiProblem, problemResponses, problemDocument } from "../../http/proble
 import { requireKeyAccess } from "../../http/access/principal-limits.ts";
 import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
-import { type App, type AppDeps, getClientStore } from "../deps.ts";
+import type { App, AppDeps } from "../deps.ts";
 import { wholeNumber } from "./routes.ts";
 import { eventJson, keyspacePrefix } from "./keyspace.ts";
 
@@ -41,7 +41,7 @@ const watchQuery = z.strictObject({
 
 export function watchRoutes(app: App, deps: AppDeps): void {
   const { config, drain, onWatches } = deps;
-  const store = getClientStore(deps);
+  const store = deps.clientStore;
   let open = 0;
   const count = (change: number): void => {
     open += change;

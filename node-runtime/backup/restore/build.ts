@@ -15,10 +15,11 @@ import { StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { countProgress } from "../../common/progress.ts";
 import { drillKey } from "../../workloads/module.ts";
+import { DataDigester, recordRestoredData } from "../data-digest.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline, type Origin } from "../identity.ts";
 import { lastBackup } from "../repository/chain.ts";
-import { allEntries, type StateSummary, StateSummarizer, summarizeState } from "../repository/state-digest.ts";
+import { allEntries, type StateSummary, StateSummarizer } from "../repository/state-digest.ts";
 import type { RestoredState, StateEntry } from "../types.ts";
 import { discardWork } from "./switch.ts";
 import { buildEtcd } from "./build-etcd.ts";
@@ -138,7 +139,13 @@ export async function buildState(build: StateBuild): Promise<BuiltState> {
 async function verifyAndRecord(store: Store, expected: StateSummary, build: StateBuild): Promise<BuiltState> {
   const { state, config, now } = build;
   const { point } = state;
-  const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));
+  const summarizer = new StateSummarizer();
+  const digester = new DataDigester();
+  for await (const page of countProgress("keys verified", allEntries(store, expected.cuts))) {
+    summarizer.add(page);
+    digester.add(page);
+  }
+  const found = summarizer.finish();
   if (found.digest !== expected.digest) {
     throw new BackupError(
       "restore-mismatch",
@@ -160,6 +167,7 @@ async function verifyAndRecord(store: Store, expected: StateSummary, build: Stat
   };
   await recordRestore(store, event, origin);
   if (build.isDrill === true) await store.txn({ then: [{ operation: "put", key: drillKey, value: "" }] });
+  await recordRestoredData(store, { ...digester.result, backup: origin.backup });
   return { ...expected, revision };
 }
 

@@ -57,7 +57,7 @@ export function collectionRoutes(parent: FastifyInstance, { collector, stopping,
         );
       }
       if ((dryRun || repository !== undefined) && outOfStep()) {
-        const detail = "this node is in a standby region or its clock is skewed, so it does not apply retention";
+        const detail = "retention is paused: the cluster is read-only or a standby, or this node's clock is skewed";
         throw new ApiProblem("conflict", detail);
       }
       const options = { dryRun, tagRules, repository: repository === undefined ? undefined : parseName(repository) };

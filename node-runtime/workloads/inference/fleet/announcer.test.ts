@@ -16,7 +16,10 @@ test("stores a backend in the format of all releases, defers new expiry times, a
   });
   const backends = [backend];
   let now = 0;
-  const announcer = createAnnouncer({ store, log: pino({ level: "silent" }), now: () => now }, () => backends);
+  const announcer = createAnnouncer(
+    { rawStore: store, log: pino({ level: "silent" }), now: () => now },
+    () => backends,
+  );
   announcer.start();
   t.after(() => announcer.withdraw());
   const read = async () => {

@@ -128,11 +128,12 @@ const messages = {
 };
 
 export function createAnnouncer(
-  options: Pick<FleetOptions, "store" | "log" | "now" | "leaseMilliseconds">,
+  options: Pick<FleetOptions, "rawStore" | "log" | "now" | "leaseMilliseconds">,
   backends: () => readonly AnnouncedBackend[],
 ): LeasePublisher {
   return new LeasePublisher({
     ...options,
+    store: options.rawStore,
     messages,
     ttlMilliseconds: options.leaseMilliseconds ?? 15_000,
     getValues: (leaving) =>

@@ -40,7 +40,9 @@ const withdrawMilliseconds = 1_500;
 export interface FleetOptions extends Pick<InferenceContext, "nodeId" | "settings" | "metrics" | "log" | "now"> {
   /** Advertised URL of this node's API, `http://host:port`. */
   nodeUrl: () => string;
-  store: Pick<Store, "range" | "watch" | "txn" | "grantLease" | "keepAliveLease" | "revokeLease">;
+  store: Pick<Store, "range" | "watch" | "txn">;
+  /** Backends are announced even while the cluster is read-only. */
+  rawStore: Pick<Store, "txn" | "grantLease" | "keepAliveLease" | "revokeLease">;
   fetchJson: FetchJson;
   /**
    * Probes a backend through its node, and rejects if there is no response. If omitted, a client request serves as the probe

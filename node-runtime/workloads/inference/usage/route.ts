@@ -54,7 +54,10 @@ export function usageRoute(app: FastifyInstance, deps: UsageRouteDeps): void {
 
 /** @throws ApiProblem if the key is unknown; store errors */
 async function reportUsage(deps: UsageRouteDeps, { key, days }: z.output<typeof usageQuery>): Promise<KeyUsage[]> {
-  await deps.usage.flush();
+  await deps.usage.flush().catch((error: unknown) => {
+    // A read-only cluster reports the totals that it had saved before.
+    if (!(error instanceof ApiProblem && error.code === "read-only")) throw error;
+  });
   const date = toUtcDay(deps.now());
   const recorded = Map.groupBy(await deps.usage.read(days), (row) => row.key);
   // Keys with the same name share their counters, for example while one replaces the other.

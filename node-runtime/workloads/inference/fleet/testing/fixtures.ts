@@ -168,7 +168,7 @@ export function tagEntry(name: string): Record<string, unknown> {
 /** Creates a fleet that is stopped after the test. */
 export function createFleet(
   test: TestContext,
-  store: FleetOptions["store"],
+  store: FleetOptions["store"] & FleetOptions["rawStore"],
   options: {
     nodeId: string;
     settings: () => InferenceSettings;
@@ -186,6 +186,7 @@ export function createFleet(
     fetchJson: jsonFetcher(client),
     nodeId,
     store,
+    rawStore: store,
     metrics,
     nodeUrl: () => `http://${nodeId}:8080`,
     log: pino({ level: "silent" }),
