@@ -10,6 +10,7 @@ import { addHashCommand } from "./hash-password.ts";
 import { addImportCommand } from "./import-command.ts";
 import type { InitOptions } from "./init/init.ts";
 import { targets, getTargetTitle } from "./init/templates.ts";
+import { addMoveCommand } from "./move/define.ts";
 import { addNodeCommand, addRegionsCommand } from "./node-command.ts";
 import { systems } from "./generated/systems.ts";
 import {
@@ -161,6 +162,7 @@ export function buildProgram(context: CliContext, colours: Terminal["colours"]):
   addValidateCommand(program, context);
   addPreviewCommand(program, context);
   addRegionsCommand(program, context);
+  addMoveCommand(program, context);
   addImportCommand(program, context);
   addHashCommand(program, context);
   program.commandsGroup("Repair a cluster:");

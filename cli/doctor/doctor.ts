@@ -97,7 +97,7 @@ export async function doctorCommand(options: DoctorOptions, context: CliContext)
   print(`\nChecked: ${summary.checked}. ${verdict.join(" ")}\nNot checked: ${summary.notChecked}.\n`);
 }
 
-function readCaFile(file: string): string {
+export function readCaFile(file: string): string {
   try {
     const text = readFileSync(file, "utf8");
     if (new X509Certificate(text).raw.length > 0) return text;

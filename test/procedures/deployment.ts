@@ -13,6 +13,7 @@ import type { Environment, Stack } from "./stack.ts";
 export const initialRecords = 40;
 
 export interface Deployment<Kind extends Stack = Stack> {
+  environment: Environment<Kind>;
   stack: Kind;
   fixture: WorkloadFixture;
   load: Load;
@@ -39,7 +40,7 @@ export async function prepare<Kind extends Stack>(
   const stack = await environment.createStack(cleanup, { ...options, name }, members);
   const backup = { enabled: true, delta: { interval: "5s" }, drill: { enabled: false } };
   await stack.edit({ backup, ...(members > 1 && quickElections) });
-  return { stack, fixture, load: new Load(fixture, () => stack.clients) };
+  return { environment, stack, fixture, load: new Load(fixture, () => stack.clients) };
 }
 
 /** Runs the first `pulumi up`, and writes the initial records. */

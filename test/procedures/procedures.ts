@@ -8,6 +8,7 @@ import { connect, type Member } from "./cluster.ts";
 import type { Deployment } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
 import { deployFromSecondState, emptyAllDisks, mountAnotherClustersDisks } from "./identity.ts";
+import { move, moveWriteInterval } from "./move.ts";
 import type { Stack } from "./stack.ts";
 
 export interface Procedure<Kind extends Stack = Stack> {
@@ -34,6 +35,7 @@ export const procedures: readonly Procedure[] = [
   { name: "another cluster's disk", members: 3, run: mountAnotherClustersDisks },
   { name: "a second state", members: 3, run: deployFromSecondState },
   { name: "fill the store", members: 3, run: (deployment) => fillStore(deployment) },
+  { name: "move", members: 3, writeInterval: moveWriteInterval, run: (deployment) => move(deployment) },
 ];
 
 async function replaceTwice({ stack }: Deployment, random: Random): Promise<Member> {

@@ -19,7 +19,7 @@ const Cluster = {
   compose: kit.ComposeCluster,
   kubernetes: kit.KubernetesCluster,
 }[args.target.kind];
-export const { address, adminToken, backupPassword, caCertificate, scrapeConfig, alertRules } = new Cluster("cluster", args);
+export const { address, adminToken, apiKeys, backupPassword, caCertificate, scrapeConfig, alertRules } = new Cluster("cluster", args);
 `,
 };
 
@@ -32,6 +32,11 @@ export async function installPackage(project: ConsumerProject, tarball?: string)
   await installOffline(file, project);
 }
 
+export async function addPlugins({ env }: ConsumerProject, needs: readonly Need[]): Promise<void> {
+  const { pluginFolders } = await ensureTools({ needs });
+  env["PATH"] = [...pluginFolders, env["PATH"]].join(delimiter);
+}
+
 interface ProjectOptions {
   tarball?: string | undefined;
   /** The Pulumi plugins that its target needs. */
@@ -42,11 +47,11 @@ export async function createOperatorProject(
   cleanup: AsyncDisposableStack,
   { tarball, needs = [] }: ProjectOptions = {},
 ): Promise<ConsumerProject> {
-  const { pluginFolders } = await ensureTools({ needs });
   const project = cleanup.adopt(await createConsumerProject(files), ({ remove }) => remove());
   await installPackage(project, tarball);
+  await addPlugins(project, needs);
   Object.assign(project.env, {
-    PATH: [join(project.directory, "node_modules", ".bin"), ...pluginFolders, project.env["PATH"]].join(delimiter),
+    PATH: [join(project.directory, "node_modules", ".bin"), project.env["PATH"]].join(delimiter),
     AWS_EC2_METADATA_DISABLED: "true",
     PULUMI_SKIP_CONFIRMATIONS: "true",
     npm_config_offline: "true",

@@ -17,13 +17,13 @@ import type { Client } from "../workloads/fixture.ts";
 import { bucket } from "./bucket.ts";
 import { apiKey, Cluster, connect, type Member } from "./cluster.ts";
 
-const apiKeyEntry = { name: "tests", key_hash: hash("sha256", apiKey), permissions: ["*"] };
+export const apiKeyEntry = { name: "tests", key_hash: hash("sha256", apiKey), permissions: ["*"] };
 
 /** The most members that a procedure needs. */
 export const maxMembers = 5;
 
-/** The stacks of docs/restore.md. */
-export type StackName = "prod" | "clone";
+/** The stacks of docs/restore.md and docs/move.md. */
+export type StackName = "prod" | "clone" | "new";
 
 export interface StackSettings {
   project: ConsumerProject;
@@ -40,6 +40,8 @@ export interface Environment<Kind extends Stack = Stack> {
   address: string;
   /** Creates a project with the stack `prod`, and deploys nothing. */
   createStack: (cleanup: AsyncDisposableStack, options: Changes, members: number) => Promise<Kind>;
+  /** Adds a stack to an existing project, which may be that of another target. */
+  addStack: (settings: StackSettings) => Promise<Kind>;
 }
 
 /** Starts the environment of a target. */

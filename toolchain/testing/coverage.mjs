@@ -41,6 +41,7 @@ export const productFiles = {
   "cli/images.ts": ["docker"],
   "cli/init": ["engine"],
   "cli/materials.ts": containers,
+  "cli/move": ["procedures", "move"],
   "cli/node-command.ts": ["procedures", "regions"],
   "cli/output-directory.ts": containers,
   "cli/preview": ["previews", "access", "hosts", ...containers],

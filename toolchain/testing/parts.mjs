@@ -13,6 +13,16 @@ const kubernetesPackages = [
 const hostsPackages = ["curl", "debootstrap", "iproute2", "jq", "openssh-client", "procps", "util-linux"];
 
 /**
+ * For parts whose files set up their own targets.
+ * @type {Partial<Part>}
+ */
+const allTargets = {
+  runsAlone: true,
+  needs: ["pulumi", "etcd", "weaviate", "docker", "kubernetes", "versitygw"],
+  debian: [...new Set([...hostsPackages, ...kubernetesPackages, ...dockerPackages])],
+};
+
+/**
  * A part runs the tests in `test/NAME` and in its `folders`. A test belongs to the part with the longest matching folder.
  * coverage.mjs declares which changes a part checks. A part `runsAlone` if it keeps the host busy, or if other load would
  * disturb its health checks or the latencies that it reacts to.
@@ -64,7 +74,7 @@ export const parts = {
   },
   workloads: {},
   procedures: {
-    needs: ["pulumi", "etcd", "weaviate"],
+    needs: ["pulumi", "etcd", "weaviate", "versitygw"],
     debian: ["curl", "iproute2"],
     ownNetwork: true,
   },
@@ -178,13 +188,8 @@ export const parts = {
     needs: ["pulumi", "versitygw"],
     debian: ["debootstrap", "openssh-client", "iproute2", "util-linux", "systemd"],
   },
-  // Each file sets up its own target.
-  gate: {
-    runsAlone: true,
-    needs: ["pulumi", "etcd", "weaviate", "docker", "kubernetes", "versitygw"],
-    debian: [...new Set([...hostsPackages, ...kubernetesPackages, ...dockerPackages])],
-    isStrict: true,
-  },
+  move: allTargets,
+  gate: { ...allTargets, isStrict: true },
 };
 
 /**

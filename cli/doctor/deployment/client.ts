@@ -170,9 +170,14 @@ export function isNameNotFound(error: unknown): boolean {
   return ["ENOTFOUND", "ENODATA"].includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
+export function isTimeout(error: unknown): boolean {
+  const { name, code } = error as NodeJS.ErrnoException;
+  return name === "AbortError" || name === "TimeoutError" || code === "ETIMEDOUT";
+}
+
 export function describeError(error: unknown): string {
   const { name, message, code } = error as NodeJS.ErrnoException;
-  if (name === "AbortError" || name === "TimeoutError" || code === "ETIMEDOUT") return "no response before the timeout";
+  if (isTimeout(error)) return "no response before the timeout";
   if (isNameNotFound(error)) return "the name has no DNS record";
   if (code === "ECONNREFUSED" && !message.startsWith("query")) return "connection refused";
   return message === "" ? (code ?? name) : message;

@@ -7,7 +7,7 @@ import type { Changes } from "../../support/pulumi-project.ts";
 import type { Client } from "../../workloads/fixture.ts";
 import { startBucket } from "../bucket.ts";
 import { connect, type Member } from "../cluster.ts";
-import { createOperatorProject } from "../project.ts";
+import { addPlugins, createOperatorProject } from "../project.ts";
 import { type Environment, maxMembers, Stack, type StackSettings } from "../stack.ts";
 import { getServiceOptions } from "./services.ts";
 
@@ -24,6 +24,10 @@ export async function startCompose(shared: AsyncDisposableStack): Promise<Enviro
   });
   return {
     address,
+    addStack: async (settings) => {
+      await addPlugins(settings.project, ["docker"]);
+      return ComposeStack.init(docker, settings);
+    },
     createStack: async (cleanup, workload, members) => {
       const options = layer(workload, await startBucket(cleanup, address));
       const project = await createOperatorProject(cleanup, { needs: ["docker"] });

@@ -31,6 +31,7 @@ export async function startHosts(shared: AsyncDisposableStack): Promise<Environm
   const network = shared.use(await createHostNetwork());
   return {
     address: network.ownAddress,
+    addStack: (settings) => HostStack.init(network, settings),
     createStack: async (cleanup, workload, members) => {
       // Weaviate has the most ports. Without a firewall, the other systems take less time.
       const target = { hosts: { firewall: { enabled: "vectors" in workload } } };

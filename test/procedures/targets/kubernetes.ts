@@ -11,7 +11,7 @@ import { readStackCluster } from "../../support/stack-files.ts";
 import type { Client } from "../../workloads/fixture.ts";
 import { bucket, bucketRegion, startBucket } from "../bucket.ts";
 import { connect, type Member } from "../cluster.ts";
-import { createOperatorProject } from "../project.ts";
+import { addPlugins, createOperatorProject } from "../project.ts";
 import { Stack, type StackSettings, type Target } from "../stack.ts";
 import { getServiceOptions } from "./services.ts";
 
@@ -21,6 +21,10 @@ function createTarget(getBase: () => Changes): Target<KubernetesStack> {
     const kubernetes = shared.adopt(await provideKubernetes(), ({ stop }) => stop());
     return {
       address: kubernetes.hostAddress,
+      addStack: async (settings) => {
+        await addPlugins(settings.project, ["kubernetes"]);
+        return KubernetesStack.init(kubernetes, settings);
+      },
       createStack: async (cleanup, workload, members) => {
         const options = layer(workload, await startBucket(cleanup, kubernetes.hostAddress));
         const project = await createOperatorProject(cleanup, { needs: ["kubernetes"] });

@@ -46,6 +46,7 @@ export class LocalStack extends Stack<ProcessMember> {
   static createEnvironment(tarball?: string): Environment<LocalStack> {
     return {
       address: "127.0.0.1",
+      addStack: (settings) => this.init(settings),
       createStack: async (cleanup, options, members) => {
         const project = await createOperatorProject(cleanup, { tarball });
         // An operator's shell does not know the engines that `pulumi up` provides.
