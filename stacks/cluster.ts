@@ -11,6 +11,7 @@ import {
   type StackArgs,
   logFailureImpact,
 } from "@quorumkit/components";
+import { moveAdvice } from "@quorumkit/components/internal/plan/move-advice.ts";
 import { FixedOptions } from "@quorumkit/components/internal/resources/host/cloud.ts";
 import { loadAws } from "./aws.ts";
 import { getRegions, usesEks, withRegionsSecret } from "./regions.ts";
@@ -110,6 +111,6 @@ export function fixTarget(name: string, args: StackArgs): void {
   const platform = kind === "kubernetes" && { "regions.list[].platform": usesEks(args) ? "eks" : "existing" };
   new FixedOptions(`${name}-target`, {
     values: { "target.kind": kind, ...platform },
-    way: "To migrate, deploy a new stack and restore a backup into it.",
+    way: `${moveAdvice}.`,
   });
 }

@@ -12,6 +12,7 @@ import {
 import { listDataDeletions } from "@quorumkit/schema/internal/data-deletions.ts";
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
+import { moveAdvice } from "@quorumkit/components/internal/plan/move-advice.ts";
 import { describeChangeEffect, rejectMigrations } from "@quorumkit/components/internal/provider/node/reconcile-plan.ts";
 import {
   clusterKey,
@@ -113,7 +114,8 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
     return { findings: [finding], options, order: [], warnings: [] };
   };
   const [from, to] = [before.spec.target.kind, after.spec.target.kind];
-  if (from !== to) return only({ verdict: "unknown", reason: `target.kind changes from ${from} to ${to}.` });
+  if (from !== to)
+    return only({ verdict: "unknown", reason: `target.kind changes from ${from} to ${to}. ${moveAdvice}.` });
   const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));
   const nodes = [
     ...after.nodes.map((node) => toNodeChange(node, before.nodes)),
@@ -128,7 +130,7 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   });
   const rejections = staying.flatMap(([old, now]) => rejectMigrations(old, now).map(({ path }) => path));
   if (rejections.length > 0) {
-    const reason = `${[...new Set(rejections)].join(", ")} cannot be changed in place, because the nodes' data depends on the old value.`;
+    const reason = `${[...new Set(rejections)].join(", ")} cannot be changed in place, because the nodes' data depends on the old value. ${moveAdvice}.`;
     return only({ verdict: "refused", reason }, evaluation.options);
   }
   const changed = listChanges(clusterSpecSchema, before.spec, after.spec).map(({ path }) => path);

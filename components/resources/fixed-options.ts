@@ -2,6 +2,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, wirePath } from "@quorumkit/schema";
 import { getWorkload, isDeployed } from "@quorumkit/schema/internal/workloads.ts";
+import { moveAdvice } from "../plan/move-advice.ts";
 import { FixedOptions } from "./host/cloud.ts";
 
 /** Creates nothing if the cluster has no such option. `values` are those of the target. */
@@ -20,7 +21,10 @@ export function fixOptions(
           ...values,
           [wirePath([engine.options.deployment, "placement"])]: isDeployed(engine, spec) ? "beside" : "external",
         }));
+  // A target's own options change where the data is, so the cluster would start empty after a destroy.
   const way =
-    "To apply it, run pulumi destroy (keeps the data unless keep_data is false) and then pulumi up. No data is moved.";
+    values === undefined
+      ? `${moveAdvice}, or run pulumi destroy (keeps the data unless keep_data is false) and then pulumi up.`
+      : `${moveAdvice}.`;
   if (all !== undefined) new FixedOptions(`${name}-fixed`, { values: all, way }, { parent: component });
 }

@@ -61,7 +61,7 @@ const effects: Readonly<Record<Apply, string>> = {
   hot: "a reload applies the changes without a restart",
   rolling: "nodes restart one at a time, the leader last",
   restart: "all nodes must be stopped first",
-  migrate: "data must be migrated first",
+  migrate: "the data must move to a new cluster (docs/move.md)",
 };
 
 const applyColours: Readonly<Record<Apply, "green" | "yellow" | "red">> = {

@@ -100,7 +100,7 @@ export class EksCluster extends pulumi.ComponentResource {
           network: given.network,
           autoMode: String(autoMode),
         }),
-        way: "To replace the cluster, create a new stack, switch over to it, and destroy the old one.",
+        way: "To replace the cluster, create a new stack, move the data to it (docs/move.md), and destroy the old one.",
       },
       { parent: this },
     );

@@ -71,7 +71,7 @@ export async function joinRegions(
         ...(providers.aws === undefined && { "aws:region": context.config["aws:region"] ?? "" }),
         ...awsRegions,
       },
-      way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one.",
+      way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one. Or move the data to a new cluster (docs/move.md).",
     },
     withProvider(providers.quorumkit),
   );

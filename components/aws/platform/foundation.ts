@@ -148,7 +148,7 @@ class RegionFoundation extends pulumi.ComponentResource {
       `${name}-fixed`,
       {
         values: { "machines.region": region, zones: zones.join(", "), "networks[0]": network },
-        way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one.",
+        way: "To move, add a region with a new name and its own stack, switch over to it, and destroy the old one. Or move the data to a new cluster (docs/move.md).",
       },
       { parent: this },
     );

@@ -1,9 +1,9 @@
 /** Rejects a change of the cluster name, which would move the members to a different cluster. Pure. */
+import { moveAdvice } from "../../plan/move-advice.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 
 /** The fix to suggest if data is tied to an option's previous value. */
-export const migrationHint =
-  "Revert the change. To migrate, create a new cluster alongside this one and restore a backup into it";
+export const migrationHint = `Revert the change. ${moveAdvice}`;
 
 /** The input `cluster` is the cluster name. */
 export function rejectClusterRename(olds: Properties | undefined, news: Properties): CheckFailure[] {

@@ -39,7 +39,7 @@ export async function rejectMigrations(
   )
     return [];
   const why =
-    "all containers use the network. Revert the change, or: 1. pulumi destroy (keeps the data unless keep_data is false); " +
+    `all containers use the network. ${migrationHint}, or: 1. pulumi destroy (keeps the data unless keep_data is false); ` +
     "2. set the new subnet; 3. pulumi up";
   return [
     createFailure(

@@ -1,6 +1,7 @@
 /** The preflight checks for what the clouds' load balancer classes require. */
 import * as z from "zod";
 import { findReadinessGateLabel, gkeExternalClass } from "../../plan/regions/clouds.ts";
+import { moveAdvice } from "../../plan/move-advice.ts";
 import type { CheckFailure } from "../core/handler.ts";
 import { findObject } from "./discovery.ts";
 import { corePath } from "./objects.ts";
@@ -20,7 +21,7 @@ export function rejectCloudChange(before: unknown, after: unknown): CheckFailure
   if (typeof before !== "string" || typeof after !== "string" || [after, "on_premises"].includes(before)) return [];
   const reason =
     `target.kubernetes.cloud, or the region's provider, cannot change from ${before} to ${after}, because the volumes and load balancers depend on it. ` +
-    "Fix: revert the change. To apply it, run pulumi destroy (keeps the data unless keep_data is false) and then pulumi up";
+    `Fix: revert the change. ${moveAdvice}`;
   return [{ property: "cloudProvider", reason }];
 }
 

@@ -144,7 +144,7 @@ async function rejectDifferentCluster({ urn, kubernetes, inputs, olds }: CheckCo
   const points = uid === undefined ? `has no StatefulSet ${namespace}/${statefulSet}, so it may point` : "points";
   const reason =
     `target.kubernetes.context: the context ${kubernetes.context} ${points} to a different Kubernetes cluster than at the last update, and that cluster does not have the data. ` +
-    "Fix: set target.kubernetes.context and kubeconfig to the previous Kubernetes cluster. To migrate, deploy a separate stack to the new one and restore a backup. " +
+    "Fix: set target.kubernetes.context and kubeconfig to the previous Kubernetes cluster. To use the new one, move the data to a new stack (docs/move.md). " +
     `If the previous one is permanently gone and this one replaces it, pulumi up --refresh --replace ${shellQuote(urn)} recreates everything; also set restore.from, because the data is missing there`;
   return [{ property: "connection", reason }];
 }

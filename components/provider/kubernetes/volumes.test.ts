@@ -135,7 +135,7 @@ test("rejects a different storage class once for all volumes", async () => {
   assert.deepEqual(
     problems.map(({ reason }) => reason),
     [
-      "target.kubernetes.storage_class: the members' PVCs use storage class standard, which cannot change to fast. Fix: set it back to standard",
+      "target.kubernetes.storage_class: the members' PVCs use storage class standard, which cannot change to fast. Fix: set it back to standard, or move the data to a new stack (docs/move.md)",
     ],
   );
   assert.deepEqual(await checkVolumes(kubernetes, withSize("10Gi", "standard"), signal), []);

@@ -84,7 +84,7 @@ export async function checkVolumes(
     .map(
       ({ planned, storageClass = "" }) =>
         `target.kubernetes.storage_class: the members' PVCs use storage class ${storageClass}, which cannot change to ${planned.storageClass ?? ""}. ` +
-        `Fix: set it back to ${storageClass}`,
+        `Fix: set it back to ${storageClass}, or move the data to a new stack (docs/move.md)`,
     );
   const expanding = Map.groupBy(
     claims.filter((claim) => !hasDifferentClass(claim) && needsExpansion(claim)),

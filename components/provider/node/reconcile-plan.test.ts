@@ -218,7 +218,7 @@ describe("rejectMigrations", () => {
         path: "storage.data_dir",
         reason:
           `storage.data_dir cannot change from "${config.storage.dataDir}" to "/data" in place (migrate): the existing data depends on the old value. ` +
-          `Revert the change, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. mv ${config.storage.dataDir} /data; 3. pulumi up.`,
+          `Revert the change. To apply it, move the data to a new stack (docs/move.md), or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. mv ${config.storage.dataDir} /data; 3. pulumi up.`,
       },
     ]);
   });
@@ -231,10 +231,7 @@ describe("rejectMigrations", () => {
       createConfig({ cluster: { join_token: "t".repeat(40) }, consensus: engine });
     const [grown] = rejectMigrations(singleNode(), multiNode());
     assert.equal(grown?.path, "consensus.engine");
-    assert.match(
-      grown.reason,
-      /number of nodes would change consensus\.engine from embedded to etcd.*must be created with consensus\.engine: etcd/,
-    );
+    assert.match(grown.reason, /number of nodes would change consensus\.engine from embedded to etcd.*docs\/move\.md/);
     assert.match(rejectMigrations(multiNode(), singleNode())[0]?.reason ?? "", /Set consensus\.engine to etcd/);
     assert.deepEqual(rejectMigrations(singleNode({ engine: "etcd" }), multiNode({ engine: "etcd" })), []);
     assert.deepEqual(rejectMigrations(multiNode(), singleNode({ engine: "etcd" })), []);

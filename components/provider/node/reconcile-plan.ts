@@ -12,6 +12,7 @@ import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
 import { type ReadyResponse, waitsForData } from "./ready.ts";
+import { migrationHint } from "../cluster/cluster-rename.ts";
 
 /** Longer values are truncated, because a preview has one line per option. */
 const maxValueLength = 120;
@@ -175,13 +176,16 @@ export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { p
   );
   // If the config does not set the engine, the number of nodes determines it.
   const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
+  const [from, to] = [recorded.storage.dataDir, desired.storage.dataDir];
+  const advice =
+    from !== to && changes.length === 1
+      ? `${migrationHint}, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. mv ${shellQuote(from)} ${shellQuote(to)}; 3. pulumi up`
+      : migrationHint;
   return [
     ...(isImplicitEngineChange && !grows ? [rejectEngineChange(...engines, canMigrateStore(desired))] : []),
     ...changes.map(({ path, before, after }) => ({
       path,
-      reason:
-        `${path} cannot change from ${before} to ${after} in place (migrate): the existing data depends on the old value. ` +
-        `Revert the change, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. ${describeMigrationStep(path, recorded, after)}; 3. pulumi up.`,
+      reason: `${path} cannot change from ${before} to ${after} in place (migrate): the existing data depends on the old value. ${advice}.`,
     })),
   ];
 }
@@ -192,15 +196,9 @@ function rejectEngineChange(before: string, after: string, migratesAtStart: bool
     reason:
       `changing the number of nodes would change consensus.engine from ${before} to ${after} (migrate), and an update cannot migrate the data between the two. ` +
       (before === "etcd"
-        ? "Set consensus.engine to etcd: a single member can keep using it."
+        ? "Set consensus.engine to etcd: a single member can keep using it. To use SQLite instead, see docs/move.md."
         : migratesAtStart
           ? "The member migrates the data at its next start: 1. pulumi destroy (keeps the data unless keep_data is false); 2. pulumi up."
-          : "Revert the number of nodes. To scale up later, a single-member cluster must be created with consensus.engine: etcd."),
+          : `${migrationHint}.`),
   };
-}
-
-function describeMigrationStep(path: string, recorded: NodeConfig, after: string): string {
-  if (path === "storage.data_dir")
-    return `mv ${shellQuote(recorded.storage.dataDir)} ${shellQuote(JSON.parse(after) as string)}`;
-  return `give the new node its own data directory, or move ${recorded.storage.dataDir} out of the way`;
 }

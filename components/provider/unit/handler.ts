@@ -157,7 +157,7 @@ function rejectHostChange(urn: string, olds: Properties | undefined, news: Prope
   const { dataDir } = recorded.storage;
   const reason =
     `host cannot change from ${before} to ${after} in place: the data of ${recorded.node.id} is in ${dataDir} on ${before}. ` +
-    `Revert the change, or: 1. pulumi destroy (keeps the data); 2. copy ${dataDir} to ${after}; 3. pulumi up. ` +
+    `Revert the change, move the data to a new stack (docs/move.md), or: 1. pulumi destroy (keeps the data); 2. copy ${dataDir} to ${after}; 3. pulumi up. ` +
     `If both names refer to the same host, run pulumi up --replace ${shellQuote(urn)}`;
   return [{ property: "host", reason }];
 }
