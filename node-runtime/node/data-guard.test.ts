@@ -32,7 +32,7 @@ async function setUp(t: TestContext, options: object = {}) {
     marker,
     record: (permit?: Permit) =>
       writeFile(join(directory, "deployment.json"), JSON.stringify({ identity: "data-own", owner, permit })),
-    async store(identity?: string) {
+    store: async (identity?: string) => {
       await mkdir(join(data, "store"), { recursive: true });
       await writeFile(join(data, "store", "store.sqlite"), "");
       if (identity !== undefined) await writeFile(marker, JSON.stringify({ identity, cluster: "orders" }));

@@ -1,4 +1,4 @@
-/** The release that the upgrade tests start from. As a program, it caches its package and engines, because the tests have no network. */
+/** The releases that the upgrade tests start from. As a program, it caches their packages and engines, because the tests have no network. */
 import { join } from "node:path";
 import { run } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
@@ -10,8 +10,14 @@ export function ensureOldPackage(): Promise<string> {
   return ensureReleasedPackage(commit);
 }
 
+/** The last release that did not mark its data. It has the same engines as this checkout. */
+export function ensureUnmarkedPackage(): Promise<string> {
+  return ensureReleasedPackage("24df093be7dbeb727f790bc53a59b7bd4e106a43");
+}
+
 if (import.meta.main) {
   await ensureOldPackage();
+  await ensureUnmarkedPackage();
   using checkout = temporaryFolder();
   await extractCommit(commit, checkout.path);
   const installer = JSON.stringify(join(checkout.path, "toolchain/installer/provide.mjs"));
