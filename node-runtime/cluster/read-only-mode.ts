@@ -73,7 +73,7 @@ export class ReadOnlyMode {
     return {
       name: "read-only",
       startLimitMilliseconds: 1_000,
-      stopLimitMilliseconds: 5_000,
+      stopLimitMilliseconds: 1_000,
       start: () => {
         this.#mirror.start();
       },

@@ -78,7 +78,7 @@ function recoveryPhase(monitor: ConditionMonitor): StartPhase {
   return {
     name: "recovery",
     startLimitMilliseconds: 1_000,
-    stopLimitMilliseconds: 5_000,
+    stopLimitMilliseconds: 4_000,
     start: () => {
       monitor.start();
     },

@@ -100,6 +100,8 @@ const candidateStrings = [
   "maif/",
   "delta-20261121T085200Z-88310-9f2c",
   "loss-9f2c41d07a3b",
+  "data-9f2c41d07a3b",
+  "owner-5be0c7a1d342",
   "x-team=shop",
   "-----BEGIN CERTIFICATE-----",
   "9f2c41d07a3b55e1",

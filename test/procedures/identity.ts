@@ -5,12 +5,15 @@ import { connect, type Member } from "./cluster.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Stack } from "./stack.ts";
 
+/** The node's image has no `find`. */
+const forEachFile = (command: string) =>
+  `for file in * .[!.]*; do case $file in .disk-*) ;; *) [ ! -e "$file" ] || ${command} ;; esac; done`;
+
 /** Empties a data directory as an unmounted disk does. The contents stay in it, under a name that no node reads. */
-const unmount = (disk: string) =>
-  `mkdir .disk-${disk}; find . -mindepth 1 -maxdepth 1 ! -name '.disk-*' -exec mv {} .disk-${disk} \\;`;
+const unmount = (disk: string) => `mkdir .disk-${disk}; ${forEachFile(`mv "$file" .disk-${disk}`)}`;
 
 const mount = (disk: string) =>
-  `find . -mindepth 1 -maxdepth 1 ! -name '.disk-*' -exec rm -rf {} +; find .disk-${disk} -mindepth 1 -maxdepth 1 -exec mv {} . \\; ; rmdir .disk-${disk}`;
+  `${forEachFile('rm -rf "$file"')}; (cd .disk-${disk} && ${forEachFile('mv "$file" ..')}); rmdir .disk-${disk}`;
 
 /** Returns the output of commands that must fail. */
 async function expectRefusal(stack: Stack, commands = "pulumi up --stack prod --skip-preview"): Promise<string> {

@@ -32,7 +32,7 @@ test("deleted data is reported as deleted only if it is gone", () => {
   assert.match(report(impact), /is down.*\nThis data was deleted permanently:\n {2}- \/srv\/data\nStart/);
   assert.match(
     report(impact, () => true),
-    /empty now.*\nThe outcome for these resources is unknown:\n {2}- \/srv\/data still exists/,
+    /may not be down.*\nThe outcome for these resources is unknown:\n {2}- \/srv\/data still exists/,
   );
 });
 

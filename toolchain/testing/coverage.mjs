@@ -61,6 +61,7 @@ export const productFiles = {
   "components/provider/cluster": rollouts,
   "components/provider/core": [...deployments, "languages"],
   "components/provider/docker": ["docker"],
+  "components/provider/identity": deployments,
   "components/provider/images": containers,
   "components/provider/kubernetes": ["kubernetes"],
   "components/provider/node": deployments,
