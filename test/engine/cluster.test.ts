@@ -233,7 +233,7 @@ test("a preview shows the joining members and the effect on the others", async (
   assert.match(text, /waits for grow-4/);
   assert.match(text, /waits for grow-5/);
   assert.match(text, /cluster\.peers: hot, reloaded without a restart \(adds grow-4, grow-5\)/);
-  assert.match(text, /\+ 2 to create\n {4}~ 7 to update/);
+  assert.match(text, /\+ 2 to create\n {4}~ 9 to update/);
 });
 
 test("scales from three to five under load without restarting the three", async () => {

@@ -345,7 +345,7 @@ test("explains the fix if Node.js is too old or the Pulumi home is not writable"
     const [, line = ""] = /Pulumi\.yaml: (plugins: .*\})/.exec(refused) ?? [];
     await writeFile(join(project.directory, "Pulumi.yaml"), `${commonJs["Pulumi.yaml"]}${line}\n`);
     const found = await preview(project, { PULUMI_HOME: home });
-    assert.match(found, /\+ 8 to create/);
+    assert.match(found, /\+ 10 to create/);
     assert.doesNotMatch(found, /warning/i);
 
     const bin = join(project.directory, "old");

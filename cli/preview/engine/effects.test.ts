@@ -20,3 +20,14 @@ test("a rule covers the deletion of every resource in the kit's clusters", () =>
     assert.notEqual(verdict, "unknown", reason);
   }
 });
+
+test("setting an override of the data's identity can be blocked, and removing it is harmless", () => {
+  const evaluate = (name: string, old: object, now: object) => {
+    const types = "quorumkit:single-node:SingleNode$quorumkit:cluster:ClusterIdentity";
+    const update = step({ op: "update", types, name: "shop-identity", old, new: now, diff: { [name]: true } });
+    return evaluateEvents([update], false).verdict;
+  };
+  assert.equal(evaluate("acceptDataLoss", {}, { acceptDataLoss: "data-01" }), "deletes-data");
+  assert.equal(evaluate("takeOver", {}, { takeOver: "owner-01" }), "interrupts-writes");
+  assert.equal(evaluate("acceptDataLoss", { acceptDataLoss: "data-01" }, {}), "hot");
+});

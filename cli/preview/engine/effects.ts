@@ -86,20 +86,25 @@ function getEffect(step: Step): Effect | undefined {
     ({ kinds, names }) => kinds.includes(typeToKind(step.type)) && names?.test(step.name) !== false,
   );
   if (rule === undefined) return unpredictable;
-  return isRemoval(step) ? rule.removal : rule.update?.(step.changes.map(({ path }) => path));
+  return isRemoval(step)
+    ? rule.removal
+    : rule.update?.(
+        step.changes.map(({ path }) => path),
+        step,
+      );
 }
 
 /** The effects of changing a resource of the kit. The first matching rule applies, and an effect that it omits is harmless. */
 interface Rule {
   kinds: readonly string[];
   names?: RegExp;
-  update?: (paths: readonly string[]) => Effect | undefined;
+  update?: (paths: readonly string[], step: Step) => Effect | undefined;
   /** The effect of a deletion or replacement. Data loss is detected separately. */
   removal?: Effect;
 }
 
 /** An update that is harmless only if all changed paths match. */
-function harmlessIfOnly(harmless: RegExp): NonNullable<Rule["update"]> {
+function harmlessIfOnly(harmless: RegExp): (paths: readonly string[]) => Effect | undefined {
   return (paths) => (paths.length > 0 && paths.every((path) => harmless.test(path)) ? undefined : unpredictable);
 }
 
@@ -109,7 +114,15 @@ const outage: Effect = [
 ];
 const failedRequests: Effect = ["restarts-nodes", "Requests fail while these resources are deleted or replaced"];
 
+/** Removing an override is harmless. */
+function getOverrideEffect(paths: readonly string[], step: Step): Effect | undefined {
+  const isSet = (name: string): boolean => paths.includes(name) && mapAt(step.new)[name] !== undefined;
+  if (isSet("acceptDataLoss")) return ["deletes-data", "target.accept_data_loss gives up the data of"];
+  return isSet("takeOver") ? ["interrupts-writes", "target.take_over replaces the clients' keys of"] : undefined;
+}
+
 const rules: readonly Rule[] = [
+  { kinds: ["quorumkit:ClusterIdentity"], update: getOverrideEffect },
   // If a change to these affects nodes, the steps of the nodes show it.
   { kinds: auxiliaryKinds },
   // Reverting a manual change can do whatever that change did.
