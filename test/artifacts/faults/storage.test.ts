@@ -133,6 +133,21 @@ test("a single node on the filesystem", async (t) => {
   });
 });
 
+test("a directory from before a restore in place is refused once it lacks newer content", async (t) => {
+  const [old, directory, backup] = [folderFor(t), folderFor(t), await configureBackups(t)];
+  const node = await SingleNode.start(t, { backup, artifacts: { storage: { directory: old } } });
+  await node.client.pushImage("app", "v1", randomBytes(1_000));
+  await backUp(node.setup.file);
+  await node.stop("SIGTERM");
+  await node.setup.write({ backup, artifacts: { storage: { directory } } });
+  await expectRestore("--config", node.setup.file, "--backup-id", "latest", "--force");
+  await node.start();
+  await node.client.pushImage("app", "v2", randomBytes(1_000));
+  const before = await readTree(join(old, "blocks"));
+  await expectRefusal(node, { directory: old }, /content is missing from .*in place/);
+  assert.deepEqual(await readTree(join(old, "blocks")), before);
+});
+
 test("a single node on a bucket", async (t) => {
   const bucket = await startBucket(t);
   const other = withPrefix(bucket, "other");

@@ -76,7 +76,9 @@ export async function checkStorage(deps: StorageDeps): Promise<Verdict> {
   const isProven = own === undefined || (marker !== undefined && marker.id === record?.value.id && !isInherited);
   if (isProven && !hasMoved) return verified;
 
-  const sample = await sampleBlocks(deps, hasMoved ? 0 : record?.value.lostUpTo);
+  // A directory from before a restore has the older content, so only the newer shows whether it is outdated.
+  const isPredecessor = directory !== undefined && marker !== undefined && !isInherited;
+  const sample = await sampleBlocks(deps, hasMoved ? 0 : isPredecessor ? record?.revision : record?.value.lostUpTo);
   const [first] = sample;
   if (first === undefined) return verified;
   // After a change of the location, a part of the content may be an incomplete copy or a leftover.
@@ -181,5 +183,5 @@ function describeMissingContent(deps: StorageDeps, state: StorageState): string 
   }
   return directory === undefined
     ? `${problem}. Bring back the bucket's objects from their old versions or a replica`
-    : `${problem}. Mount its disk, correct artifacts.storage.directory, or restore a backup`;
+    : `${problem}. Mount its disk, correct artifacts.storage.directory, or restore a backup in place (docs/restore.md)`;
 }
