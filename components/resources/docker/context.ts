@@ -63,6 +63,8 @@ export function getServiceShape({ name, kind, files, volumes }: PlannedService):
 
 export interface ClusterContext extends Parent<DockerChildName> {
   host: Host;
+  /** What must succeed before anything of the cluster is created or overwritten. */
+  checks?: readonly pulumi.Resource[];
   network: docker.Network;
   /** Name of the cluster. */
   cluster: pulumi.Input<string>;

@@ -65,7 +65,7 @@ export function createFiles(
   };
   const owned = ["directory", "files", "secretFiles", "container", "dockerHost"] as const;
   const suffix = path.split("/").filter(Boolean).join("-");
-  const options = { parent: context.component, dependsOn: [context.host.check] };
+  const options = { parent: context.component, dependsOn: [context.host.check, ...(context.checks ?? [])] };
   return new ServiceFiles(`${context.name}-${name}-files-${suffix}`, override(context, "files", args, owned), options);
 }
 
@@ -114,11 +114,7 @@ export function resolveContents(
  * Creates volumes. They have no labels or other changing args, because a change would replace the volume and lose its data.
  * A retained volume outlives its resource and is found again by name.
  */
-export function createVolumes(
-  context: ClusterContext,
-  { volumes }: ServiceShape,
-  dependsOn: readonly pulumi.Resource[] = [],
-): docker.Volume[] {
+export function createVolumes(context: ClusterContext, { volumes }: ServiceShape): docker.Volume[] {
   return volumes.map(
     (volume) =>
       new docker.Volume(
@@ -127,7 +123,7 @@ export function createVolumes(
         {
           parent: context.component,
           provider: context.host.provider,
-          dependsOn: [context.host.check, ...dependsOn],
+          dependsOn: [context.host.check, ...(context.checks ?? [])],
           // An explicit false would override the option that the component passes down.
           ...(volume.keep && { retainOnDelete: true }),
           deleteBeforeReplace: !volume.keep,

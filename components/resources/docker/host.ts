@@ -98,6 +98,7 @@ export function getImageId({ check }: Pick<Host, "check">, image: docker.RemoteI
 export interface NetworkContext extends Parent<DockerChildName> {
   placement: PlacementOutputs;
   host: Host;
+  checks?: readonly pulumi.Resource[];
   plan: pulumi.Output<Pick<ServicePlan, "cluster" | "subnet">>;
 }
 
@@ -119,7 +120,8 @@ export function createNetwork(context: NetworkContext): docker.Network {
   return new docker.Network(`${name}-network`, override(context, "network", args, ["name"]), {
     parent: component,
     provider: host.provider,
-    dependsOn: [host.check],
+    // Docker would create a second network of the same name for a second state.
+    dependsOn: [host.check, ...(context.checks ?? [])],
     deleteBeforeReplace: true,
   });
 }

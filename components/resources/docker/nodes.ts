@@ -44,7 +44,6 @@ export interface NodesContext extends ClusterContext {
   /** In start and rollout order. */
   nodes: readonly NodeArgs[];
   joinToken: pulumi.Input<string>;
-  dependsOn?: readonly pulumi.Resource[];
 }
 
 type CamelCase<Name extends string> = Name extends `${infer Head}-${infer Tail}`
@@ -74,7 +73,7 @@ export interface NodesChildren {
  * long as none of them is serving. Hot-reloadable changes to the config and its files are reloaded.
  */
 export function createNodes(context: NodesContext): NodesChildren {
-  const { name, component, host, nodes, cluster, joinToken, dependsOn = [] } = context;
+  const { name, component, host, nodes, cluster, joinToken, checks = [] } = context;
   const [first] = nodes;
   if (first === undefined) throw new Error("a cluster must have at least one node");
   const image = createImage(context, "node", first.service);
@@ -101,7 +100,7 @@ export function createNodes(context: NodesContext): NodesChildren {
   let previousSidecar: pulumi.Resource[] = [];
   for (const [position, part] of prepared.entries()) {
     const previous = created.at(-1);
-    const after = [leader, ...dependsOn, ...(previous === undefined ? [] : [previous.ready])];
+    const after = [leader, ...checks, ...(previous === undefined ? [] : [previous.ready])];
     const node = createNode(context, part, { image, position, after });
     created.push(node);
     const { shape, sidecar } = part.node;
@@ -134,7 +133,7 @@ function prepareNode(context: NodesContext, node: NodeArgs, image: docker.Remote
     .filter((path) => path !== configDirectory)
     .map((path) => ({ path, resource: createFiles(context, shape.name, path, service, provided) }));
   const checksum = containerChecksum(context, "node", { service, image, files: mounted });
-  return { node, volumes: createVolumes(context, shape, context.dependsOn), mounted, checksum };
+  return { node, volumes: createVolumes(context, shape), mounted, checksum };
 }
 
 interface RolloutPosition {

@@ -73,20 +73,10 @@ export function createChildren(context: ComposeContext): Children {
   // Generate no secrets if the host check fails. They would stay in the state and take the place of the originals once an
   // alias is added.
   const parent = { parent: component, dependsOn: [host.check] };
-  const network = createNetwork({ ...common, placement, host, plan: services });
   const token = createToken(context, "token", parent);
   const adminToken = createToken(context, "admin-token", parent);
   const backups = createToken(context, "backup-password", parent);
   const certificates = issueCertificates(context, certificatesArgs(context), parent);
-  const cluster: ClusterContext = {
-    ...common,
-    host,
-    network,
-    cluster: placement.cluster,
-    placement,
-    startTimeout: target.startTimeout,
-  };
-  const nodeShapes = shapes.filter(({ kind }) => kind === "node");
   const guard = guardData(context, {
     members: getMemberStorage(context),
     paths: { except: defaultBackupFolder(dataDirectory) },
@@ -94,6 +84,18 @@ export function createChildren(context: ComposeContext): Children {
     readyTimeout: target.startTimeout,
     dependsOn: [host.check],
   });
+  const { checks } = guard;
+  const network = createNetwork({ ...common, placement, host, checks, plan: services });
+  const cluster: ClusterContext = {
+    ...common,
+    host,
+    checks,
+    network,
+    cluster: placement.cluster,
+    placement,
+    startTimeout: target.startTimeout,
+  };
+  const nodeShapes = shapes.filter(({ kind }) => kind === "node");
   const getProvided = (id: string): ProvidedContents => ({
     "join-token": token.token,
     [adminTokenKey]: adminToken.token,
@@ -104,7 +106,6 @@ export function createChildren(context: ComposeContext): Children {
   });
   const created = createNodes({
     ...cluster,
-    dependsOn: guard.checks,
     nodes: nodeShapes.map((shape) => getNodeArgs(context, shape, getProvided(shape.name))),
     joinToken: token.token,
   });
