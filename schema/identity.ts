@@ -10,7 +10,12 @@ import type { NodeConfig } from "./node-config.ts";
 export const markerFile = "identity.json";
 export const recordFile = "deployment.json";
 
-const markerSchema = z.object({ identity: z.string().min(1), cluster: z.string() });
+const markerSchema = z.object({
+  identity: z.string().min(1),
+  cluster: z.string(),
+  /** The path of the member's deployment record. It leads to the owner if another stack is pointed at this directory. */
+  record: z.string().optional(),
+});
 
 export type DataMarker = z.output<typeof markerSchema>;
 

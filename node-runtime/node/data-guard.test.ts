@@ -34,7 +34,7 @@ async function setUp(t: TestContext, options: object = {}) {
       writeFile(join(directory, "deployment.json"), JSON.stringify({ identity: "data-own", owner, permit })),
     store: async (identity?: string) => {
       await mkdir(join(data, "store"), { recursive: true });
-      await writeFile(join(data, "store", "store.sqlite"), "");
+      await writeFile(join(data, "store", "store.sqlite"), "data");
       if (identity !== undefined) await writeFile(marker, JSON.stringify({ identity, cluster: "orders" }));
     },
   };
@@ -85,6 +85,13 @@ test("other data is used only with a permit for it", async (t) => {
   assert.deepEqual(state.data, { status: "foreign", identity: "data-other" });
   await record({ allows: "restore", replaces: ["data-other"] });
   assert.equal(await guard.check(), undefined);
+});
+
+test("a truncated store counts as missing", async (t) => {
+  const { guard, record, store, config } = await setUp(t);
+  await Promise.all([record(), store("data-own")]);
+  await writeFile(join(config.storage.dataDir, "store", "store.sqlite"), "");
+  assert.match((await guard.check()) ?? "", /is missing/);
 });
 
 test("a disk that appears while the node waits needs a restart, and a corrupted marker is an error", async (t) => {

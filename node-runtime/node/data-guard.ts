@@ -5,8 +5,10 @@
 import { readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { NodeConfig } from "@quorumkit/schema";
 import {
+  type DataMarker,
   type DeploymentRecord,
   describeForeignData,
   describeMissingData,
@@ -65,7 +67,7 @@ export class DataGuard {
     const record = await this.#readRecord();
     if (record === undefined) return undefined;
     const hasData = (await findData(getDataPaths(config.current))).length > 0;
-    const found = hasData ? await this.#readMarker() : undefined;
+    const found = hasData ? (await this.#readMarker())?.identity : undefined;
     const { status, identity } = state.data ?? {};
     if (hasData && (status === "missing" || (status === "foreign" && identity !== found))) {
       // The node has already read its keys from the directory that was there before.
@@ -89,9 +91,9 @@ export class DataGuard {
     const record = await this.#readRecord();
     if (record === undefined) return;
     const { config, state } = this.#deps;
-    const { identity } = record;
-    if ((await this.#readMarker()) !== identity)
-      await writeJsonDurably(this.#markerPath, { identity, cluster: config.current.cluster.name });
+    const { identity, path } = record;
+    const marker: DataMarker = { identity, cluster: config.current.cluster.name, record: path };
+    if (!isDeepStrictEqual(await this.#readMarker(), marker)) await writeJsonDurably(this.#markerPath, marker);
     state.data = { status: "present", identity };
   }
 
@@ -99,19 +101,19 @@ export class DataGuard {
     return join(this.#deps.config.current.storage.dataDir, markerFile);
   }
 
-  async #readMarker(): Promise<string | undefined> {
+  async #readMarker(): Promise<DataMarker | undefined> {
     const text = await ifExists(this.#markerPath, readFile(this.#markerPath, "utf8"));
-    return text === undefined ? undefined : parseMarker(text, this.#markerPath).identity;
+    return text === undefined ? undefined : parseMarker(text, this.#markerPath);
   }
 
   /** Returns undefined for a node that stores no data, too. */
-  async #readRecord(): Promise<DeploymentRecord | undefined> {
+  async #readRecord(): Promise<(DeploymentRecord & { path: string }) | undefined> {
     const { node, consensus } = this.#deps.config.current;
     if (node.role !== "member" || consensus.mode === "external") return undefined;
     for (const file of this.#deps.configFiles) {
       const path = join(dirname(file), recordFile);
       const text = await ifExists(path, readFile(path, "utf8"), "--config");
-      if (text !== undefined) return parseRecord(text, path);
+      if (text !== undefined) return { ...parseRecord(text, path), path };
     }
     return undefined;
   }

@@ -189,7 +189,7 @@ test("rejects a change that requires moving data, and explains the alternative",
   assert.notEqual(code, 0);
   assert.match(text, /storage\.data_dir cannot change from ".*" to "\/somewhere\/else" in place \(migrate\)/);
   assert.match(text, /cluster\.name cannot change from "life" to "renamed" in place/);
-  assert.match(text, /1\. pulumi destroy .*; 2\. mv .* \/somewhere\/else; 3\. pulumi up/);
+  assert.match(text, /move the data to a new stack \(docs\/move\.md\)/);
   assert.equal((await node()).pid, pid);
 });
 
@@ -249,7 +249,15 @@ test("restores a config file that was edited by hand", async () => {
 
 test("adopts a node that is missing from the state instead of starting it twice", async () => {
   const { pid } = await node();
-  const { code, text } = await project.pulumi("state", "delete", await urn(processType), "--yes", "--stack", name);
+  const { code, text } = await project.pulumi(
+    "state",
+    "delete",
+    await urn(processType),
+    "--target-dependents",
+    "--yes",
+    "--stack",
+    name,
+  );
   assert.equal(code, 0, text);
   await up();
   assert.equal((await node()).pid, pid);
@@ -257,7 +265,7 @@ test("adopts a node that is missing from the state instead of starting it twice"
 
 test("a running node can be imported by the path of its config file", async () => {
   const { pid } = await node();
-  await project.pulumi("state", "delete", await urn(processType), "--yes", "--stack", name);
+  await project.pulumi("state", "delete", await urn(processType), "--target-dependents", "--yes", "--stack", name);
   const { code, text } = await project.pulumi(
     ...["import", processType, "cluster-process", configFile, "--parent", `cluster=${await urn(componentType)}`],
     ...["--yes", "--generate-code=false", "--protect=false", "--stack", name],

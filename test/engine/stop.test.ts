@@ -103,6 +103,8 @@ test("the keys survive stop and start, and data that has gone meanwhile is misse
   const keys = await readKeys();
   assert.equal(keys.length, 3);
   assertIncludes((await withoutTerminal("stop")).stdout, "has only its keys: nothing to stop");
+  await writeProgram(singleNode(true).replace('"system":', '"consensus": { "engine": "etcd" }, "system":'));
+  assertIncludes((await withoutTerminal("start", 1)).stdout, "consensus.engine cannot change");
   await writeProgram(singleNode(true));
   await rename(data, `${data}.unmounted`);
   assertIncludes((await withoutTerminal("start", 1)).stdout, "the data of cluster orders is missing");

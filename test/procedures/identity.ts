@@ -78,7 +78,7 @@ export async function deployFromSecondState({ stack }: Deployment): Promise<Memb
   const refusal = await expectRefusal(stack, up);
   assert.equal(await getStatus(), 200);
   // Containers and Kubernetes objects cannot be created a second time, so there is nothing to take over.
-  if (/already exists?/.test(refusal)) return stack.findLeader();
+  if (/already exists|remove its containers/.test(refusal)) return stack.findLeader();
 
   await stack.edit({ target: { take_over: findAdvice(refusal, "take_over") } });
   await stack.shell(up);

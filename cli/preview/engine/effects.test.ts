@@ -22,7 +22,7 @@ test("a rule covers the deletion of every resource in the kit's clusters", () =>
 });
 
 test("setting an override of the data's identity can be blocked, and removing it is harmless", () => {
-  const evaluate = (name: string, old: object, now: object) => {
+  const evaluate = (name: string, old: Record<string, unknown>, now: Record<string, unknown>) => {
     const types = "quorumkit:single-node:SingleNode$quorumkit:cluster:ClusterIdentity";
     const update = step({ op: "update", types, name: "shop-identity", old, new: now, diff: { [name]: true } });
     return evaluateEvents([update], false).verdict;

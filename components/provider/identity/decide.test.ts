@@ -34,6 +34,7 @@ function decide(request: Partial<IdentityRequest>) {
     records: [record()],
     members: [],
     mayBeElsewhere: false,
+    hasContainers: false,
     random,
   };
   return decideIdentity({ ...defaults, ...request });
@@ -61,6 +62,13 @@ test("a first deployment that failed can be repeated", () => {
   const records = [record({ permit: firstPermit })];
   assert.deepEqual(decide({ records, members: empty }), { ...unchanged, permit: firstPermit });
   assert.match(refuse({ records: [...records, record()], members: empty }), /is missing/);
+});
+
+test("a first deployment that has started all members is not repeated on empty disks", () => {
+  const records = [record({ permit: firstPermit })];
+  const installed = empty.map((member) => ({ ...member, isInstalled: true }));
+  assert.match(refuse({ records, members: installed }), /is missing/);
+  assert.ok(!("refusal" in decide({ records, members: [...installed, ...members("none")] })));
 });
 
 test("missing data is refused if the state, a record or an installed node knows of it", () => {
@@ -113,7 +121,7 @@ test("another cluster's disk is refused, also with a restore, unless the own dat
   assert.match(refuse({ members: members("data-old", "data-x") }), advice);
   assert.match(refuse({ members: members("none", "data-x"), restore: "key" }), advice);
   const accepted = decide({ members: members("data-x", "data-x"), acceptDataLoss: "data-old" });
-  assert.partialDeepStrictEqual(accepted, { identity: newIdentity, permit: { allows: "any" } });
+  assert.partialDeepStrictEqual(accepted, { identity: "data-x", permit: { allows: "any" } });
 });
 
 test("another state is refused until it takes over, which keeps the identity and works once", () => {
@@ -130,4 +138,17 @@ test("a component that is renamed without an alias adopts its cluster, but not f
   assert.deepEqual(decide({ ...request, deployer: renamed }), { ...unchanged, owner: newOwner });
   for (const change of [{ user: "ops@other" }, { urn: "urn:pulumi:staging::shop::type::renamed" }])
     assert.match(refuse({ ...request, deployer: { ...renamed, ...change } }), /take_over/);
+});
+
+test("a stack that is pointed at another stack's data directory is refused", () => {
+  const used: MemberFacts[] = [
+    { id: "orders-1", data: "some", identity: "data-old", otherRecord: record({ owner: "owner-02" }) },
+  ];
+  for (const request of [first, {}]) assert.match(refuse({ ...request, members: used }), /take_over to owner-02:/);
+  assert.deepEqual(decide({ ...first, members: used, takeOver: "owner-02" }), { ...unchanged, owner: newOwner });
+});
+
+test("running containers cannot be taken over", () => {
+  const request = { members: members("data-old"), state: undefined, takeOver: "owner-01", hasContainers: true };
+  assert.match(refuse(request), /remove its containers and its network, and set target\.take_over/);
 });

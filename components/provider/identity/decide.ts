@@ -24,6 +24,8 @@ export interface IdentityRequest {
   members: readonly MemberFacts[];
   /** Whether the cluster can have its data although none of these members has it. */
   mayBeElsewhere: boolean;
+  /** Whether the members run in containers, which a second state cannot create again. */
+  hasContainers: boolean;
   /** Random hex digits, for a new identity or owner. */
   random: string;
 }
@@ -42,10 +44,11 @@ const unmarked = "data-unmarked";
 export function decideIdentity(request: IdentityRequest): IdentityDecision | { refusal: string } {
   const { state, records, members, random } = request;
   const isOwner = records.some(({ owner }) => owner.id === state?.owner);
-  const foreign = isOwner ? undefined : records[0];
+  const others = members.flatMap(({ otherRecord }) => otherRecord ?? []);
+  const foreign = others.find(({ owner }) => owner.id !== state?.owner) ?? (isOwner ? undefined : records[0]);
   const mayHaveData = members.some(({ data }) => data !== "none");
   if (foreign !== undefined && mayHaveData && !mayAdopt(request, foreign))
-    return { refusal: describeOwner(request.cluster, foreign) };
+    return { refusal: describeOwner(request, foreign) };
 
   // A former owner's state must not count as the owner again.
   const owner = foreign === undefined && state !== undefined ? state.owner : `owner-${random.slice(0, 12)}`;
@@ -60,7 +63,8 @@ export function decideIdentity(request: IdentityRequest): IdentityDecision | { r
 }
 
 /** A component that is renamed or wrapped without an alias is a new resource of the same stack. */
-function mayAdopt({ takeOver, deployer, state }: IdentityRequest, { owner }: DeploymentRecord): boolean {
+function mayAdopt({ takeOver, deployer, state, hasContainers }: IdentityRequest, { owner }: DeploymentRecord): boolean {
+  if (hasContainers) return false;
   const isSameStack = deployer.user === owner.user && getStack(deployer.urn) === getStack(owner.urn);
   return takeOver === owner.id || (state === undefined && isSameStack && deployer.urn !== owner.urn);
 }
@@ -75,8 +79,23 @@ type DataDecision = Omit<IdentityDecision, "owner">;
 
 /** Data that a destroy has kept is adopted with its identity. */
 function decideFirst({ members, restore }: IdentityRequest, newIdentity: string): DataDecision {
-  const identity = members.find((member) => member.identity !== undefined)?.identity ?? newIdentity;
-  return { identity, permit: { allows: "any", restore, replaces: [] }, isGranted: true };
+  const permit: Permit = { allows: "any", restore, replaces: [] };
+  return { identity: findIdentity(members) ?? newIdentity, permit, isGranted: true };
+}
+
+function findIdentity(members: readonly MemberFacts[]): string | undefined {
+  return members.find(({ identity }) => identity !== undefined)?.identity;
+}
+
+/** Returns the permit of an update that has failed, unless the cluster may have served since. */
+function findOpenPermit({ records, members, restore }: IdentityRequest, identity: string): Permit | undefined {
+  if (records.some((record) => record.identity !== identity || record.permit === undefined)) return undefined;
+  // If Pulumi is killed after it has started the last member, the cluster serves although the permit is not revoked.
+  const mayHaveLostData = members.every(
+    ({ data, isInstalled, response }) => data === "none" && isInstalled === true && response === undefined,
+  );
+  const permit = records[0]?.permit;
+  return mayHaveLostData && restore === undefined && permit?.allows === "any" ? undefined : permit;
 }
 
 function decideUpdate(
@@ -84,10 +103,8 @@ function decideUpdate(
   identity: string,
   newIdentity: string,
 ): DataDecision | { refusal: string } {
-  const { cluster, records, members, restore, state } = request;
-  // A record without a permit shows that the cluster has served since.
-  const isOpen = records.every((record) => record.identity === identity && record.permit !== undefined);
-  const before = isOpen ? records[0]?.permit : undefined;
+  const { cluster, members, restore, state } = request;
+  const before = findOpenPermit(request, identity);
   const current = { identity, permit: before && { ...before, restore } };
   const holders = members.filter((member) => member.data === "some" && isOwnData(current, member.identity));
   const isAccepted = request.acceptDataLoss === identity;
@@ -102,7 +119,7 @@ function decideUpdate(
   // With a new identity, a disk that returns later is recognized as outdated.
   const replaces = [...(before?.replaces ?? []), identity];
   const permit: Permit = { allows: isAccepted ? "any" : "restore", restore, replaces };
-  return { identity: newIdentity, permit, isGranted: true };
+  return { identity: (isAccepted ? findIdentity(members) : undefined) ?? newIdentity, permit, isGranted: true };
 }
 
 function findForeignData({ members }: IdentityRequest, decision: DataDecision): string | undefined {
@@ -126,10 +143,13 @@ function getRecordedIdentity({ identity, permit, isGranted }: DataDecision): str
   return (isGranted ? permit?.replaces.at(-1) : undefined) ?? identity;
 }
 
-function describeOwner(cluster: string, { owner: { id, urn, user, since } }: DeploymentRecord): string {
+function describeOwner(
+  { cluster, hasContainers }: IdentityRequest,
+  { owner: { id, urn, user, since } }: DeploymentRecord,
+): string {
   return (
     `cluster ${cluster} belongs to a different Pulumi state or component: ${user} deployed it at ${since}, from the stack ${getStack(urn)}. ` +
     "Fix: use that state (pulumi login, or pulumi stack import). If the component was renamed or moved, add an alias for its old URN. " +
-    `To take the cluster over, set target.take_over to ${id}: its data stays, but its generated CA, tokens, API keys and backup password are replaced`
+    `To take the cluster over, ${hasContainers ? "remove its containers and its network, and " : ""}set target.take_over to ${id}: its data stays, but its generated CA, tokens, API keys and backup password are replaced`
   );
 }

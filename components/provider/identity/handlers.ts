@@ -13,7 +13,9 @@ import { createHandler } from "../core/create-handler.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { pickPreviousInputs, readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
+import { getRecordedConfig } from "../node/inputs.ts";
 import { followStartup } from "../node/ready.ts";
+import { rejectMigrations } from "../node/reconcile-plan.ts";
 import { decideIdentity, type IdentityDecision } from "./decide.ts";
 import type { MemberFacts, OpenMembers, RecordFile } from "./members.ts";
 
@@ -30,7 +32,7 @@ const inputSchema = clusterIdentityInputs.extend(computedInputs.partial().shape)
 
 export function clusterIdentity(open: OpenMembers): Handler {
   /** From the check of each resource to the completion of its inputs. */
-  const decisions = new Map<string, z.output<typeof computedInputs>>();
+  const decisions = new Map<string, Properties>();
   const previousInputs = (olds: Properties | undefined) => pickPreviousInputs(olds, "identity", "owner", "grant");
   /** A replacement is checked a second time, without the previous inputs. */
   const recordedInputs = new Map<string, Properties>();
@@ -38,8 +40,8 @@ export function clusterIdentity(open: OpenMembers): Handler {
   return createHandler(inputSchema, {
     outputs: ["identity", "owner", "grant"],
     getId: ({ cluster }) => cluster,
-    // The records show whether a permit is still open.
-    isCompared: (name) => name !== "permit",
+    // The records show whether a permit is still open, and only the check needs the config.
+    isCompared: (name) => name !== "permit" && name !== "config",
     predictOutputs: (_old, news) => previousInputs(news),
 
     async checkLive(context, olds, news) {
@@ -54,7 +56,9 @@ export function clusterIdentity(open: OpenMembers): Handler {
       if ("refusal" in decision) return [{ property: "", reason: decision.refusal }];
       const { identity, owner, permit, isGranted } = decision;
       const grant = isGranted ? identity : (inputSchema.safeParse(recorded).data?.grant ?? owner);
-      decisions.set(urn, { identity, owner, grant, ...(permit && { permit }) });
+      // A change that the nodes are going to reject must not become the config to compare with.
+      const config = listMigrations(recorded, news).length > 0 ? pickPreviousInputs(recorded, "config") : {};
+      decisions.set(urn, { identity, owner, grant, ...(permit && { permit }), ...config });
       return [];
     },
 
@@ -104,6 +108,9 @@ async function decide(
   });
   if (observed === undefined) return undefined;
   const [members, found] = observed;
+  const isStopped = members.every(({ isInstalled, response }) => isInstalled !== true && response === undefined);
+  const migrations = isStopped ? listMigrations(olds, news) : [];
+  if (migrations.length > 0) return { refusal: migrations.join("\n") };
   return decideIdentity({
     ...inputs,
     deployer: { urn, user: describeUser() },
@@ -111,8 +118,17 @@ async function decide(
     members,
     records: found.filter((record) => record !== undefined),
     mayBeElsewhere: inputs.members.elsewhere || isMoved === true,
+    hasContainers: inputs.members.docker !== undefined && members.some(({ response }) => response !== undefined),
     random: hash("sha256", randomSeed?.length ? randomSeed : randomBytes(32)),
   });
+}
+
+/** The nodes' resources reject these changes too, but `quorumkit stop` has deleted them. */
+function listMigrations(olds: Properties | undefined, news: Properties): string[] {
+  const [recorded, desired] = [getRecordedConfig(olds), getRecordedConfig(news)];
+  if (recorded === undefined || recorded.node.id !== desired?.node.id) return [];
+  // A member's host may be replaced.
+  return rejectMigrations(recorded, desired).flatMap(({ path, reason }) => (path.startsWith("node.") ? [] : reason));
 }
 
 export function identityConfirmation(open: OpenMembers): Handler {

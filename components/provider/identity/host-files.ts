@@ -1,5 +1,5 @@
 /** Reads and writes a few small files on this host, or on one that is reached over SSH. */
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { rm, rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
@@ -12,7 +12,7 @@ export const stateFiles = ["store/store.sqlite", "formation.json", "member.json"
 export interface HostFiles {
   /** Names a path in messages. */
   describe: (path: string) => string;
-  /** Returns those of the paths that exist. */
+  /** Returns those of the files that exist and are not empty. */
   find: (paths: readonly string[]) => Promise<string[]>;
   read: (path: string) => Promise<string | undefined>;
   /** The file is readable by all users, because the node may run as any. */
@@ -23,7 +23,7 @@ export interface HostFiles {
 
 export const localFiles: HostFiles = {
   describe: (path) => path,
-  find: (paths) => Promise.resolve(paths.filter((path) => existsSync(path))),
+  find: (paths) => Promise.resolve(paths.filter((path) => (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0)),
   read: readIfExists,
   write: (path, text) => writeFileAtomically(path, text, undefined, 0o644),
   async remove(path) {
@@ -37,7 +37,7 @@ export function remoteFiles(ssh: SshTarget, signal: AbortSignal): HostFiles {
   return {
     describe: (path) => `${path} on ${ssh.host}`,
     async find(paths) {
-      const script = `for path in ${paths.map(shellQuote).join(" ")}; do if [ -e "$path" ]; then echo "$path"; fi; done`;
+      const script = `for path in ${paths.map(shellQuote).join(" ")}; do if [ -s "$path" ]; then echo "$path"; fi; done`;
       return (await run("inspecting the data directory", script)).split("\n");
     },
     async read(path) {

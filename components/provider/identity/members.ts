@@ -1,7 +1,13 @@
 /** Finds out, on any target, which data the members of a cluster have, and reaches their deployment records. */
 import { join } from "node:path";
 import { mapAt } from "@quorumkit/schema";
-import { markerFile, parseMarker, recordFile } from "@quorumkit/schema/internal/identity.ts";
+import {
+  type DeploymentRecord,
+  markerFile,
+  parseMarker,
+  parseRecord,
+  recordFile,
+} from "@quorumkit/schema/internal/identity.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type * as z from "zod";
 import { configFileName } from "../../plan/systemd-unit.ts";
@@ -23,6 +29,8 @@ export interface MemberFacts {
   data: "some" | "none" | "unknown";
   /** Whose data it is. Undefined if the data is not marked, or cannot be read from here. */
   identity?: string | undefined;
+  /** The record of the deployment that last used the data, if that is in another directory and has not been destroyed. */
+  otherRecord?: DeploymentRecord | undefined;
   /** Whether its config file exists, so that it was deployed and not destroyed. */
   isInstalled?: boolean;
   response?: ReadyResponse | undefined;
@@ -105,8 +113,19 @@ async function inspectDirectory({ id, files, configDirectory, data, probe }: Sit
   const text = await files.read(markerPath);
   // A removed member has deleted its marker, and keeps only the record of its removal.
   if (text === undefined && isRemoved(await files.read(join(data, "member.json")))) return empty;
-  const identity = text === undefined ? undefined : parseMarker(text, files.describe(markerPath)).identity;
-  return { ...reported, data: "some", identity, isInstalled };
+  const marker = text === undefined ? undefined : parseMarker(text, files.describe(markerPath));
+  const otherRecord = await readOtherRecord(files, marker?.record, join(configDirectory, recordFile));
+  return { ...reported, data: "some", identity: marker?.identity, otherRecord, isInstalled };
+}
+
+async function readOtherRecord(
+  files: HostFiles,
+  path: string | undefined,
+  ownPath: string,
+): Promise<DeploymentRecord | undefined> {
+  if (path === undefined || path === ownPath) return undefined;
+  const text = await files.read(path);
+  return text === undefined ? undefined : parseRecord(text, files.describe(path));
 }
 
 function isRemoved(memberRecord = ""): boolean {

@@ -40,9 +40,12 @@ export const walName = "etcd";
 
 /** Returns the paths that show that a node has data here. Empty if it has never run or only lock files exist. */
 export async function findData({ dataDirectory, walDirectory }: DataPaths): Promise<string[]> {
+  const database = join(dataDirectory, "store", "store.sqlite");
+  // SQLite would open a truncated file as a new database.
+  const isTruncated = (await stat(database).catch(ignoreMissing))?.size === 0;
   const found = await Promise.all(
     [
-      join(dataDirectory, "store", "store.sqlite"),
+      ...(isTruncated ? [] : [database]),
       join(dataDirectory, "etcd"),
       memberPath(dataDirectory),
       formationPath(dataDirectory),

@@ -1,12 +1,14 @@
 /** The inputs of the resources in ../identity.ts. */
 import * as z from "zod";
 import { memberStorageSchema } from "./backup.ts";
-import { defineInputs, durationInput } from "./common.ts";
+import { defineInputs, durationInput, wireMap } from "./common.ts";
 
 export const clusterIdentityInputs = defineInputs({
   /** Name of the cluster. */
   cluster: z.string().min(1),
   members: memberStorageSchema,
+  /** The first member's config, without secrets. Its `migrate` options cannot change while the cluster is stopped. */
+  config: wireMap,
   /** The name of the stack. The records name it, so they are written again if it is renamed. */
   stack: z.string(),
   /** A checksum of what the option `restore` selects, if it is set. */
