@@ -114,8 +114,11 @@ test("a component that is wrapped without an alias adopts its node, even if dele
 test("a node keeps running after a forced replacement of its resource", async () => {
   const pid = await nodeWith("a", "b");
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
-  const children = deployment.resources.filter(({ urn }) => urn.includes("SingleNode$")).map(({ urn }) => urn);
-  assert.equal(children.length, 8);
+  // A replacement of the identity looks like a second state, and needs target.take_over.
+  const children = deployment.resources
+    .map(({ urn }) => urn)
+    .filter((urn) => /SingleNode\$(?!.*:ClusterIdentity)/.test(urn));
+  assert.equal(children.length, 7);
   await stack.up({ replace: children });
   assert.equal(await nodeWith("a", "b"), pid);
 });
