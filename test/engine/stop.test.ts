@@ -97,7 +97,9 @@ test("stop does not ask if the deployed state keeps the data, regardless of the 
 
 test("the keys survive stop and start, and data that has gone meanwhile is missed", async () => {
   const readKeys = async () => {
-    const { resources } = (await stack.exportStack()).deployment as { resources: { type: string; outputs: object }[] };
+    const { resources = [] } = (await stack.exportStack()).deployment as {
+      resources?: { type: string; outputs: object }[];
+    };
     return resources.filter(({ type }) => type.startsWith("quorumkit:security:")).map(({ outputs }) => outputs);
   };
   const keys = await readKeys();
