@@ -59,7 +59,7 @@ const request = (method: string, body?: string) =>
 
 test("protect: removing the component is rejected", async () => {
   const { verdict, reason } = await previewProgram("");
-  assert.deepEqual([verdict, /protected resources: .*orders-process/.test(reason)], ["refused", true], reason);
+  assert.deepEqual([verdict, /protected resources: .*orders-certificates/.test(reason)], ["refused", true], reason);
   await assert.rejects(stack.up(), /protected/);
 });
 
