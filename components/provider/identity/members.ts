@@ -105,17 +105,15 @@ async function inspectDirectory({ id, files, configDirectory, data, probe }: Sit
   const found = await files.find([configFile, ...[...stateFiles, emptyMarker].map((name) => join(data, name))]);
   const has = (name: string): boolean => found.includes(join(data, name));
   const isInstalled = found.includes(configFile);
-  const reported = describeResponse(id, isInstalled ? await probe() : undefined);
-  // A unit's private /tmp is visible only to the node.
-  const empty: MemberFacts = { ...reported, data: reported.response?.ready === true ? "some" : "none", isInstalled };
-  if (!stateFiles.some(has) || has(emptyMarker)) return empty;
+  const reported = { ...describeResponse(id, isInstalled ? await probe() : undefined), isInstalled };
+  if (!stateFiles.some(has) || has(emptyMarker)) return withoutStorage(reported);
   const markerPath = join(data, markerFile);
   const text = await files.read(markerPath);
   // A removed member has deleted its marker, and keeps only the record of its removal.
-  if (text === undefined && isRemoved(await files.read(join(data, "member.json")))) return empty;
+  if (text === undefined && isRemoved(await files.read(join(data, "member.json")))) return withoutStorage(reported);
   const marker = text === undefined ? undefined : parseMarker(text, files.describe(markerPath));
   const otherRecord = await readOtherRecord(files, marker?.record, join(configDirectory, recordFile));
-  return { ...reported, data: "some", identity: marker?.identity, otherRecord, isInstalled };
+  return { ...reported, data: "some", identity: marker?.identity, otherRecord };
 }
 
 async function readOtherRecord(
@@ -139,8 +137,8 @@ async function inspectVolumes(dockerHost: string, sites: readonly Site[]): Promi
   return Promise.all(
     sites.map(async ({ id, files, configDirectory, data, probe }): Promise<MemberFacts> => {
       const isInstalled = (await files.find([join(configDirectory, configFileName)])).length > 0;
-      if (!volumes.includes(data)) return { id, data: "none", isInstalled };
-      return { ...describeResponse(id, isInstalled ? await probe() : undefined), isInstalled };
+      const reported = { ...describeResponse(id, isInstalled ? await probe() : undefined), isInstalled };
+      return volumes.includes(data) ? reported : withoutStorage(reported);
     }),
   );
 }
@@ -153,11 +151,13 @@ function openPods(storage: NonNullable<MemberStorage["kubernetes"]>, signal: Abo
     const inspectPod = async (member: (typeof members)[number]): Promise<MemberFacts> => {
       const { id } = member;
       const claim = corePath(namespace, "persistentvolumeclaims", `data-${id}`);
-      if (await unlessForbidden(async () => (await client.get(claim, signal)) === undefined))
-        return { id, data: "none" };
-      return withForwards(client, namespace, [{ ...member, checksum: "" }], async ([node]) =>
-        describeResponse(id, await fetchReadiness(node?.address ?? "", probeTimeoutMs, signal)),
-      );
+      const [isAbsent, reported] = await Promise.all([
+        unlessForbidden(async () => (await client.get(claim, signal)) === undefined),
+        withForwards(client, namespace, [{ ...member, checksum: "" }], async ([node]) =>
+          describeResponse(id, await fetchReadiness(node?.address ?? "", probeTimeoutMs, signal)),
+        ),
+      ]);
+      return isAbsent === true ? withoutStorage(reported) : reported;
     };
     return Promise.all(members.map(inspectPod));
   };
@@ -187,6 +187,11 @@ function openPods(storage: NonNullable<MemberStorage["kubernetes"]>, signal: Abo
     inspect,
     records: record === undefined ? [] : [toRecordFile(record)],
   };
+}
+
+/** A ready member has its data elsewhere, such as in a unit's private /tmp or in a volume that an override has added. */
+function withoutStorage(reported: MemberFacts): MemberFacts {
+  return { ...reported, data: reported.response?.ready === true ? "some" : "none" };
 }
 
 /** Earlier releases report nothing about their data, but have some if they are ready. */

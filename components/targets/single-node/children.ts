@@ -6,7 +6,7 @@ import { userFiles } from "../../plan/clustered.ts";
 import { clientNames } from "../../plan/credentials.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
-import { restoreMounts } from "../../plan/restore.ts";
+import { type PathAccess, restoreMounts } from "../../plan/restore.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configArgs, createToken, issueCertificates, override } from "../../resources/children.ts";
 import { configDirectory, dataDirectory, nodeAccount, nodeHealthCheck, nodeTmpfs } from "../../resources/containers.ts";
@@ -83,47 +83,52 @@ export function createChildren(context: SingleNodeContext): Children {
   };
   const node = plan.apply((planned) => planned.node);
   const config = { ...configArgs(context.known?.node, node), files: nodeFiles(plan, node.id, keys) };
-  const paths = placement === undefined ? "none" : context.inContainer ? { except: backupsDirectory } : "all";
-  const { checks, confirm } = guardData(context, {
-    members: getMemberStorage(context),
-    paths,
-    password: keys.backupPassword,
-    readyTimeout: plan.apply(({ spec }) => spec.target.singleNode.startTimeout),
-    dependsOn,
-  });
-  const createNode = (): Omit<Children, keyof typeof keys | keyof IdentityChildren> => {
-    if (placement === undefined) return { unit: createUnit(context, config, checks) };
-    if (host === undefined) return { place: placement, process: createProcess(context, config, placement, checks) };
-    return { place: placement, ...createContainer(context, config, node, placement, host, checks) };
-  };
-  const children = createNode();
-  return { ...keys, ...children, ...confirm(runningNode(children)) };
-}
-
-/** Returns the child that completes once the node is ready. */
-export function runningNode({ process, unit, ready }: Partial<Children>): NodeProcess | NodeUnit | NodeReady {
-  const found = process ?? unit ?? ready;
-  if (found === undefined) throw new Error("no child resource waits for the node");
-  return found;
+  const readyTimeout = plan.apply(({ spec }) => spec.target.singleNode.startTimeout);
+  const guard = (members: pulumi.Input<MemberStorage>, paths: PathAccess) =>
+    guardData(context, { members, paths, password: keys.backupPassword, readyTimeout, dependsOn });
+  if (placement === undefined) {
+    const args = getUnitArgs(context, config);
+    const { checks, confirm } = guard(getUnitStorage(node, args), "none");
+    const unit = new NodeUnit(`${context.name}-unit`, args, { parent: component, dependsOn: checks });
+    return { ...keys, unit, ...confirm(unit) };
+  }
+  if (host === undefined) {
+    const { checks, confirm } = guard(pulumi.output(getDirectories(node, placement.directory)), "all");
+    const process = createProcess(context, config, placement, checks);
+    return { place: placement, ...keys, process, ...confirm(process) };
+  }
+  const { checks, confirm } = guard(getContainerStorage(context, placement), { except: backupsDirectory });
+  const children = createContainer(context, config, node, placement, host, checks);
+  return { place: placement, ...keys, ...children, ...confirm(children.ready) };
 }
 
 const backupsDirectory = defaultBackupFolder(dataDirectory);
 
-function getMemberStorage({ plan, placement, inContainer, address }: SingleNodeContext): pulumi.Output<MemberStorage> {
-  const dockerName = placement === undefined ? "" : getDockerName(placement, plan.node.id);
-  const all = pulumi.all([plan, address, dockerName, placement?.directory ?? ""]);
-  return all.apply(([{ spec, node }, url, container, directory]): MemberStorage => {
-    const { singleNode } = spec.target;
-    if (inContainer) {
-      const volumes = { host: singleNode.container.dockerHost, volumes: [`${container}-data`] };
-      return { docker: volumes, configDirectories: [`${directory}/config`], addresses: [url] };
-    }
-    const local = { directories: [node.dataDirectory], addresses: [apiAddress(node.config)] };
-    if (placement !== undefined) return { ...local, configDirectories: [directory] };
-    const { host, sshPort, sshUser, identityFile, knownHostsFile, nodeBinary, installDirectory } = singleNode.systemd;
-    const files = { ...(identityFile && { identityFile }), ...(knownHostsFile && { knownHostsFile }) };
-    const ssh = { host, sshPort, sshUser, ...files, node: nodeBinary ?? `${installDirectory}/bin/node` };
-    return { ...local, configDirectories: [unitConfigDirectory(node.id)], ssh };
+function getDirectories(node: pulumi.Output<PlannedNode>, directory: pulumi.Input<string>) {
+  const addresses = [node.apply(({ config }) => apiAddress(config))];
+  return { directories: [node.dataDirectory], configDirectories: [directory], addresses };
+}
+
+/** Uses the unit's own args, because an override may change how its host is reached. */
+function getUnitStorage(node: pulumi.Output<PlannedNode>, args: NodeUnitArgs): pulumi.Output<MemberStorage> {
+  const { host, sshHost, sshPort, sshUser, identityFile, knownHostsFile, jumpHost, nodeBinary, installDirectory } =
+    args;
+  const binary = pulumi
+    .all([nodeBinary, installDirectory])
+    .apply(([path, directory]) => path ?? `${directory}/bin/node`);
+  const ssh = { host, sshHost, sshPort, sshUser, identityFile, knownHostsFile, jumpHost, node: binary };
+  return pulumi.output({ ...getDirectories(node, node.id.apply(unitConfigDirectory)), hosts: [ssh] });
+}
+
+function getContainerStorage(
+  { plan, address }: SingleNodeContext,
+  placement: ClusterPlacement,
+): pulumi.Output<MemberStorage> {
+  const volume = pulumi.interpolate`${getDockerName(placement, plan.node.id)}-data`;
+  return pulumi.output({
+    docker: { host: plan.apply(({ spec }) => spec.target.singleNode.container.dockerHost), volumes: [volume] },
+    configDirectories: [pulumi.interpolate`${placement.directory}/config`],
+    addresses: [address],
   });
 }
 
@@ -164,7 +169,7 @@ function createProcess(
   });
 }
 
-function createUnit(context: SingleNodeContext, config: Config, dependsOn: pulumi.Resource[]): NodeUnit {
+function getUnitArgs(context: SingleNodeContext, config: Config): NodeUnitArgs {
   const systemd = context.plan.apply(({ spec }) => spec.target.singleNode.systemd);
   const args: NodeUnitArgs = {
     host: systemd.host,
@@ -180,11 +185,7 @@ function createUnit(context: SingleNodeContext, config: Config, dependsOn: pulum
     memoryMax: systemd.memoryMax,
     ...runArgs(context),
   };
-  const owned = ["host", "config", "secretConfig", "files"] as const;
-  return new NodeUnit(`${context.name}-unit`, override(context, "unit", args, owned), {
-    parent: context.component,
-    dependsOn,
-  });
+  return override(context, "unit", args, ["host", "config", "secretConfig", "files"]);
 }
 
 /** Returns the host files that the config refers to, for mounting into a container. */

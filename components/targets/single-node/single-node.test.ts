@@ -66,10 +66,10 @@ describe("a process", () => {
       ["quorumkit:single-node:SingleNode", "orders"],
     ]);
     assert.deepEqual(Object.keys(node.nodes), [
+      "place",
       "adminToken",
       "backupPassword",
       "certificates",
-      "place",
       "process",
       "identity",
       "identityConfirmation",

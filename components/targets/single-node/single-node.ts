@@ -13,6 +13,7 @@ import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { optionAt } from "../../plan/args/wire.ts";
 import { planArgs, planWithPlacement, requireOverrides } from "../../resources/planning.ts";
 import { registryOutputs } from "../../resources/registry.ts";
+import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
@@ -25,7 +26,7 @@ import {
   type SingleNodeArgs,
   type SingleNodePlan,
 } from "./spec.ts";
-import { createChildren, type Children, runningNode } from "./children.ts";
+import { createChildren, type Children } from "./children.ts";
 
 const type = "quorumkit:single-node:SingleNode";
 
@@ -130,6 +131,13 @@ export class SingleNode extends ClusterComponent {
     } satisfies Partial<SingleNode>);
     logFailureImpact("single-node", cluster, this);
   }
+}
+
+/** Returns the child that completes once the node is ready. */
+function runningNode({ process, unit, ready }: Children): NodeProcess | NodeUnit | NodeReady {
+  const found = process ?? unit ?? ready;
+  if (found === undefined) throw new Error("no child resource waits for the node");
+  return found;
 }
 
 /** Returns the host name by which Pulumi's host reaches the node, or undefined if that is the bind address. */
