@@ -51,7 +51,7 @@ export function guardData(parent: GuardedParent, target: Target): DataGuard {
   const args = {
     cluster,
     members,
-    config: plan.apply((planned) => getFirstNode(planned.plan).content.config),
+    memberConfig: plan.apply((planned) => getFirstNode(planned.plan).content.config),
     stack: pulumi.getStack(),
     restore: plan.apply((planned) => getRestoreKey(getFirstNode(planned.plan).config)),
     acceptDataLoss: plan.apply(({ spec }) => spec.target.acceptDataLoss),

@@ -41,7 +41,7 @@ export function clusterIdentity(open: OpenMembers): Handler {
     outputs: ["identity", "owner", "grant"],
     getId: ({ cluster }) => cluster,
     // The records show whether a permit is still open, and only the check needs the config.
-    isCompared: (name) => name !== "permit" && name !== "config",
+    isCompared: (name) => name !== "permit" && name !== "memberConfig",
     predictOutputs: (_old, news) => previousInputs(news),
 
     async checkLive(context, olds, news) {
@@ -57,7 +57,7 @@ export function clusterIdentity(open: OpenMembers): Handler {
       const { identity, owner, permit, isGranted } = decision;
       const grant = isGranted ? identity : (inputSchema.safeParse(recorded).data?.grant ?? owner);
       // A change that the nodes are going to reject must not become the config to compare with.
-      const config = listMigrations(recorded, news).length > 0 ? pickPreviousInputs(recorded, "config") : {};
+      const config = listMigrations(recorded, news).length > 0 ? pickPreviousInputs(recorded, "memberConfig") : {};
       decisions.set(urn, { identity, owner, grant, ...(permit && { permit }), ...config });
       return [];
     },
@@ -125,7 +125,7 @@ async function decide(
 
 /** The nodes' resources reject these changes too, but `quorumkit stop` has deleted them. */
 function listMigrations(olds: Properties | undefined, news: Properties): string[] {
-  const [recorded, desired] = [getRecordedConfig(olds), getRecordedConfig(news)];
+  const [recorded, desired] = [olds, news].map((inputs) => getRecordedConfig({ config: inputs?.["memberConfig"] }));
   if (recorded === undefined || recorded.node.id !== desired?.node.id) return [];
   // A member's host may be replaced.
   return rejectMigrations(recorded, desired).flatMap(({ path, reason }) => (path.startsWith("node.") ? [] : reason));

@@ -8,7 +8,7 @@ export const clusterIdentityInputs = defineInputs({
   cluster: z.string().min(1),
   members: memberStorageSchema,
   /** The first member's config, without secrets. Its `migrate` options cannot change while the cluster is stopped. */
-  config: wireMap,
+  memberConfig: wireMap,
   /** The name of the stack. The records name it, so they are written again if it is renamed. */
   stack: z.string(),
   /** A checksum of what the option `restore` selects, if it is set. */
