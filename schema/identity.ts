@@ -27,6 +27,8 @@ export const permitSchema = z.object({
   restore: z.string().optional(),
   /** The identities that were given up. Their data is still accepted, in case its disk returns first. */
   replaces: z.array(z.string()),
+  /** A member that starts after this time ignores the permit, because the update may have failed while the cluster served. */
+  expires: z.iso.datetime().optional(),
 });
 
 const recordSchema = z.object({

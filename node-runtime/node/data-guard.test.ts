@@ -58,6 +58,17 @@ test("an empty node waits until it has a permit", async (t) => {
   assert.equal(state.data, undefined);
 });
 
+test("a permit expires, but not for a member that has been waiting", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: Date.parse("2027-01-01T00:00:00Z") });
+  const permit: Permit = { allows: "any", replaces: [], expires: "2027-01-01T01:00:00Z" };
+  const waiting = await setUp(t);
+  t.mock.timers.tick(2 * 3_600_000);
+  const restarted = await setUp(t);
+  await Promise.all([waiting.record(permit), restarted.record(permit)]);
+  assert.equal(await waiting.guard.check(), undefined);
+  assert.match((await restarted.guard.check()) ?? "", /is missing/);
+});
+
 test("a permit applies only to the restore that it names", async (t) => {
   const { guard, record, config } = await setUp(t, { restore: { from: "/backups" } });
   await record({ allows: "any", replaces: [] });

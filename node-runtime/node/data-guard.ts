@@ -36,6 +36,8 @@ const pollMilliseconds = 1_000;
 
 export class DataGuard {
   readonly #deps: DataGuardDeps;
+  /** A member that has waited for its peers or for a restore since then has not lost any data, however long that takes. */
+  readonly #startedAt = Date.now();
 
   constructor(deps: DataGuardDeps) {
     this.#deps = deps;
@@ -113,7 +115,10 @@ export class DataGuard {
     for (const file of this.#deps.configFiles) {
       const path = join(dirname(file), recordFile);
       const text = await ifExists(path, readFile(path, "utf8"), "--config");
-      if (text !== undefined) return { ...parseRecord(text, path), path };
+      if (text === undefined) continue;
+      const { permit, ...record } = parseRecord(text, path);
+      const isExpired = permit?.expires !== undefined && Date.parse(permit.expires) < this.#startedAt;
+      return { ...record, permit: isExpired ? undefined : permit, path };
     }
     return undefined;
   }

@@ -71,6 +71,15 @@ test("a first deployment that has started all members is not repeated on empty d
   assert.ok(!("refusal" in decide({ records, members: [...installed, ...members("none")] })));
 });
 
+test("an expired permit is renewed only if a member has been waiting under it", () => {
+  const records = [record({ permit: { ...firstPermit, expires: "2027-01-01T00:00:00Z" } })];
+  const respond = (member: MemberFacts, data?: object) => ({ ...member, response: { ready: false, data } as never });
+  const restarted = empty.map((member) => respond(member, { status: "missing" }));
+  assert.match(refuse({ records, members: restarted }), /is missing/);
+  const waiting = members("unknown").map((member) => respond(member));
+  assert.deepEqual(decide({ records, members: [...restarted, ...waiting] }), { ...unchanged, permit: firstPermit });
+});
+
 test("missing data is refused if the state, a record or an installed node knows of it", () => {
   const advice = /is missing.* back; 2\. restore .* 3\. to start empty, set target\.accept_data_loss to data-old\./;
   assert.match(refuse({ records: [], members: empty }), advice);

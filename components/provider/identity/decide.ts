@@ -90,9 +90,9 @@ function findIdentity(members: readonly MemberFacts[]): string | undefined {
 /** Returns the permit of an update that has failed, unless the cluster may have served since. */
 function findOpenPermit({ records, members, restore }: IdentityRequest, identity: string): Permit | undefined {
   if (records.some((record) => record.identity !== identity || record.permit === undefined)) return undefined;
-  // If Pulumi is killed after it has started the last member, the cluster serves although the permit is not revoked.
-  const mayHaveLostData = members.every(
-    ({ data, isInstalled, response }) => data === "none" && isInstalled === true && response === undefined,
+  // If an update fails after it has started the last member, the cluster serves although the permit is not revoked.
+  const mayHaveLostData = members.every(({ data, isInstalled, response }) =>
+    response === undefined ? data === "none" && isInstalled === true : response.data?.status === "missing",
   );
   const permit = records[0]?.permit;
   return mayHaveLostData && restore === undefined && permit?.allows === "any" ? undefined : permit;
@@ -105,7 +105,7 @@ function decideUpdate(
 ): DataDecision | { refusal: string } {
   const { cluster, members, restore, state } = request;
   const before = findOpenPermit(request, identity);
-  const current = { identity, permit: before && { ...before, restore } };
+  const current = { identity, permit: before && { allows: before.allows, restore, replaces: before.replaces } };
   const holders = members.filter((member) => member.data === "some" && isOwnData(current, member.identity));
   const isAccepted = request.acceptDataLoss === identity;
   if (isAccepted && holders.length > 0) {

@@ -30,6 +30,9 @@ const computedInputs = z.object({
 
 const inputSchema = clusterIdentityInputs.extend(computedInputs.partial().shape);
 
+/** The time in which an update must start the members. An update that continues a failed one renews it. */
+const permitMilliseconds = 3_600_000;
+
 export function clusterIdentity(open: OpenMembers): Handler {
   /** From the check of each resource to the completion of its inputs. */
   const decisions = new Map<string, Properties>();
@@ -80,7 +83,9 @@ export function clusterIdentity(open: OpenMembers): Handler {
       const files = open(inputs.members, signal).records;
       const existing = (await readRecords(files)).find((record) => record?.owner.id === id);
       const owner = { id, user: describeUser(), since: new Date().toISOString(), ...existing?.owner, urn };
-      await writeRecords(files, { identity, owner, permit });
+      // The members in other regions may be deployed days later.
+      const expires = inputs.members.elsewhere ? undefined : new Date(Date.now() + permitMilliseconds).toISOString();
+      await writeRecords(files, { identity, owner, permit: permit && { ...permit, expires } });
       return { ...inputs, permit: undefined };
     },
 
