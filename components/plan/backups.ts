@@ -1,5 +1,4 @@
 /** Backup settings that targets decide: the encryption password and the backup folder. Pure. */
-import { join } from "node:path";
 import type { ClusterSpec, NodeConfig } from "@quorumkit/schema";
 
 /** Name of the password file, which is next to the node's other credentials. */
@@ -32,13 +31,6 @@ export function backupFolder({ backup, storage }: Pick<NodeConfig, "backup" | "s
 export function copyDirectories({ backup }: Pick<ClusterSpec, "backup">): string[] {
   const copies = backup.enabled ? (backup.copies ?? []) : [];
   return [...new Set(copies.flatMap(({ type, path }) => (type === "filesystem" ? (path ?? []) : [])))];
-}
-
-/** Returns the directory that `restore.from` names, directly or as a copy. */
-export function getRestoreDirectory({ name, backup, restore }: ClusterSpec): string | undefined {
-  const copy = backup.copies?.find((each) => each.name === restore?.from);
-  if (copy === undefined) return restore?.from.startsWith("/") === true ? restore.from : undefined;
-  return copy.type === "filesystem" && copy.path !== undefined ? join(copy.path, copy.prefix ?? name) : undefined;
 }
 
 /** Returns the host directories that a node's container needs for backups. */

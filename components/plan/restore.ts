@@ -1,4 +1,5 @@
 /** Target settings for `restore`, and the data that a preview needs to read the backups. Pure. */
+import { join } from "node:path";
 import { type ClusterSpec, type NodeConfig, nodeConfigSchema, toWire, withPresets } from "@quorumkit/schema";
 import { optionAt } from "./args/wire.ts";
 import { backupFolder, backupMounts, generatesBackupPassword } from "./backups.ts";
@@ -20,6 +21,13 @@ export function restoreDirectory({ restore, backup }: Backups): string | undefin
   const copy = backup.copies?.find(({ name, type }) => name === restore?.from && type === "filesystem");
   const from = copy?.path ?? restore?.from;
   return from?.startsWith("/") === true ? from.replace(/(?<=.)\/+$/, "") : undefined;
+}
+
+/** Returns the directory with the backups themselves, which a copy has under a prefix. */
+export function getRestoreSource(spec: ClusterSpec): string | undefined {
+  const directory = restoreDirectory(spec);
+  const copy = spec.backup.copies?.find(({ name }) => name === spec.restore?.from);
+  return directory === undefined || copy === undefined ? directory : join(directory, copy.prefix ?? spec.name);
 }
 
 /**

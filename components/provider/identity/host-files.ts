@@ -4,6 +4,7 @@ import { rm, rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
+import { formatWrite } from "../unit/remote-unit.ts";
 import { runRemoteOrThrow, type SshTarget } from "../unit/ssh.ts";
 
 /** Files in the data directory of a member that has started (see node-runtime/backup/restore). */
@@ -33,7 +34,7 @@ export const localFiles: HostFiles = {
 };
 
 export function remoteFiles(ssh: SshTarget, signal: AbortSignal): HostFiles {
-  const run = (action: string, script: string, input?: string) => runRemoteOrThrow(ssh, action, script, input, signal);
+  const run = (action: string, script: string) => runRemoteOrThrow(ssh, action, script, undefined, signal);
   return {
     describe: (path) => `${path} on ${ssh.host}`,
     async find(paths) {
@@ -46,14 +47,9 @@ export function remoteFiles(ssh: SshTarget, signal: AbortSignal): HostFiles {
       return output === "" ? undefined : output.slice(1);
     },
     async write(path, text) {
-      const [file, staged] = [shellQuote(path), shellQuote(`${path}.new`)];
-      const script = [
-        `umask 022; mkdir -p ${shellQuote(dirname(path))}; cat > ${staged}`,
-        // A lost connection ends the input early.
-        `[ "$(wc -c < ${staged})" -eq ${Buffer.byteLength(text)} ]`,
-        `sync ${staged}; mv -f ${staged} ${file}; sync ${shellQuote(dirname(path))}`,
-      ];
-      await run(`writing ${path}`, script.join("\n"), text);
+      const directory = shellQuote(dirname(path));
+      const script = [`umask 022; mkdir -p ${directory}`, formatWrite(path, text, "0644", "0:0"), `sync ${directory}`];
+      await run(`writing ${path}`, script.join("\n"));
     },
     async remove(path) {
       await run(

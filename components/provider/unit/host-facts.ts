@@ -27,9 +27,10 @@ export interface HostFacts {
   /** Whether a program has yet to be uploaded. */
   needsUpload: boolean;
   /** For each path, the free bytes of its file system. */
-  disks: Record<string, { free: number }>;
+  freeBytes: Record<string, number>;
   /** The ports that processes outside the cluster's units listen on, for example `tcp/8080`. */
   busyPorts: string[];
+  /** Whether any state file exists, so that something could be left behind. ClusterIdentity checks whether it is usable. */
   hasData: boolean;
   runsMember: boolean;
   /** The lower bound of its clock's offset from this host's, in milliseconds. Negative if it is behind. */
@@ -78,16 +79,16 @@ export function parseHostFacts(output: string, paths: readonly string[]): Omit<H
     select(protocol)
       .filter((columns) => !own.has(columns[9] ?? ""))
       .map(([, local = ""]) => `${protocol}/${Number.parseInt(local.slice(-4), 16)}`);
-  const disks = select("disk").map((columns, index) => {
+  const freeBytes = select("disk").map((columns, index) => {
     // The name of the file system may contain spaces.
     const used = columns.findIndex((column) => column.endsWith("%"));
-    return [paths[index] ?? "", { free: 1_024 * Number(columns[used - 1]) }];
+    return [paths[index] ?? "", 1_024 * Number(columns[used - 1])] as const;
   });
   return {
     machine: select("machine").join(),
     missing: select("missing").map((words) => words.join(" ")),
     needsUpload: select("upload").length > 0,
-    disks: Object.fromEntries(disks) as HostFacts["disks"],
+    freeBytes: Object.fromEntries(freeBytes),
     busyPorts: [...listPorts("tcp"), ...listPorts("udp")],
     hasData: select("data").length > 0,
     runsMember: select("active").length > 0,

@@ -25,7 +25,7 @@ function createPreflight(states: HostStates) {
   const readFacts: typeof readHostFacts = ({ host }, paths) => {
     const state = states[host];
     if (state === "dead") return Promise.reject(new Error("No route to host"));
-    const disks = Object.fromEntries(paths.map((path) => [path, { free: 2 ** 40 }]));
+    const freeBytes = Object.fromEntries(paths.map((path) => [path, 2 ** 40]));
     const empty = {
       machine: "aarch64",
       missing: [],
@@ -34,7 +34,7 @@ function createPreflight(states: HostStates) {
       hasData: false,
       runsMember: false,
     };
-    return Promise.resolve({ ...empty, disks, clockOffset: 0, ...state });
+    return Promise.resolve({ ...empty, freeBytes, clockOffset: 0, ...state });
   };
   return hostPreflight(new Map(), readFacts, () => Promise.resolve([]));
 }
@@ -50,7 +50,7 @@ test("reports every problem with its host", async () => {
   const states: HostStates = {
     1: "dead",
     2: { busyPorts: ["udp/8382"], clockOffset: -3_000 },
-    3: { missing: ["tar"], disks: {} },
+    3: { missing: ["tar"], freeBytes: {} },
   };
   const reasons = await check(three, three, states);
   for (const expected of [
@@ -104,6 +104,6 @@ test("a port of the cluster's own units is not busy", () => {
     `tcp ${socket("00000000000000000000000000000000:1F90", 12)}`,
     "own 11",
   ];
-  const { busyPorts, disks } = parseHostFacts(output.join("\n"), ["/data"]);
-  assert.deepEqual([busyPorts, disks], [["tcp/8080"], { "/data": { free: 60 * 1_024 } }]);
+  const { busyPorts, freeBytes } = parseHostFacts(output.join("\n"), ["/data"]);
+  assert.deepEqual([busyPorts, freeBytes], [["tcp/8080"], { "/data": 60 * 1_024 }]);
 });

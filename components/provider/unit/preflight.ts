@@ -63,7 +63,9 @@ export function hostPreflight(
           (error: unknown) => ({ host, error: (error as Error).message }),
         );
       const [current, former] = await Promise.all([Promise.all(hosts.map(check)), Promise.all(leaving.map(check))]);
-      const problems = current.flatMap((each) => listHostProblems(each).map((text) => `${describe(each)}: ${text}`));
+      const problems = current.flatMap((each) =>
+        listHostProblems(each).map((text) => `${describeHost(each.host)}: ${text}`),
+      );
       // A host that returns to the list may still have the files of a removed member.
       const keepsData = current.some(
         ({ host, facts }) => facts?.hasData === true && members.some((old) => isSameHost(host, old)),
@@ -98,10 +100,6 @@ function listPreviousHosts(old: Properties, inputs: Inputs): unknown {
   return leaving.length > 0 ? leaving.map(({ host }) => host) : (old["previousHosts"] ?? []);
 }
 
-function describe({ host }: CheckedHost): string {
-  return describeHost(host);
-}
-
 function listSpaceNeeds(
   { installDirectory, dataDirectories }: PreflightHost,
   needsUpload = false,
@@ -117,7 +115,7 @@ function listHostProblems({ host, facts, error }: CheckedHost): string[] {
   if (facts === undefined) {
     return [`${error ?? ""}\nIf the host is lost, replace it in target.hosts.list.`];
   }
-  const { machine, missing, disks, busyPorts, clockOffset, needsUpload } = facts;
+  const { machine, missing, freeBytes, busyPorts, clockOffset, needsUpload } = facts;
   const toMebibytes = (bytes: number): string => `${Math.floor(bytes / mebibyte)} MiB`;
   const problems = missing.map((what) => `${what} is missing. Fix: install or create it on the host`);
   if (!(machine in architectures)) problems.push(`its architecture is ${machine}, but it must be x86_64 or aarch64`);
@@ -126,7 +124,7 @@ function listHostProblems({ host, facts, error }: CheckedHost): string[] {
     problems.push(`port ${port} is already in use. Fix: stop the process that uses it, or change ${option}`);
   }
   for (const [path, needed] of listSpaceNeeds(host, needsUpload)) {
-    const free = disks[path]?.free ?? Number.NaN;
+    const free = freeBytes[path] ?? Number.NaN;
     if (free >= needed) continue;
     problems.push(
       `the disk of ${path} has ${toMebibytes(free)} free, but needs ${toMebibytes(needed)}. Fix: free or add disk space`,
@@ -147,6 +145,10 @@ interface HostChange {
   keepsData: boolean;
 }
 
+function listHosts(hosts: readonly CheckedHost[]): string {
+  return hosts.map(({ host }) => describeHost(host)).join(", ");
+}
+
 /** Rejects a change of the members' hosts that would leave their data behind. */
 function checkMoves({ restores }: Inputs, { current, former, keepsData }: HostChange): string[] {
   const withData = former.filter(({ facts }) => facts?.hasData !== false);
@@ -158,13 +160,13 @@ function checkMoves({ restores }: Inputs, { current, former, keepsData }: HostCh
   const aliased = moved.find((old) => old.facts?.hasData === true && findSuccessor(old)?.facts?.hasData === true);
   if (aliased !== undefined) {
     return [
-      `${describe(aliased)} has data at its old and its new address, which may be the same host. Fix: revert its address, which the data depends on`,
+      `${describeHost(aliased.host)} has data at its old and its new address, which may be the same host. Fix: revert its address, which the data depends on`,
     ];
   }
   if (!keepsData) {
     if (restores && running.length === 0) return [];
     return [
-      `no member that stays has the cluster's data, which is on ${withData.map(describe).join(", ")}. ` +
+      `no member that stays has the cluster's data, which is on ${listHosts(withData)}. ` +
         "Fix: replace a few hosts at a time. If all of them are lost, set restore",
     ];
   }
@@ -172,12 +174,12 @@ function checkMoves({ restores }: Inputs, { current, former, keepsData }: HostCh
     .filter((old) => running.includes(old))
     .map(
       (old) =>
-        `${describe(old)} still runs its member, so its address cannot change. ` +
+        `${describeHost(old.host)} still runs its member, so its address cannot change. ` +
         "Fix: give the new host a different name. It then joins before the old one leaves",
     );
   if (problems.length > 0 || moved.length < 2) return problems;
   return [
-    `${moved.length} members would start empty at the same time, and could not rejoin: ${moved.map(describe).join(", ")}. ` +
+    `${moved.length} members would start empty at the same time, and could not rejoin: ${listHosts(moved)}. ` +
       "Fix: give the new hosts different names",
   ];
 }

@@ -48,7 +48,7 @@ export async function inspectUnit(target: SshTarget, name: string, fileNames: re
 }
 
 /** Returns a command that replaces a file atomically. */
-function formatWrite(path: string, text: string, mode: string, owner: string): string {
+export function formatWrite(path: string, text: string, mode: string, owner: string): string {
   const [content, staged] = [Buffer.from(text).toString("base64"), shellQuote(`${path}.new`)];
   return `printf %s '${content}' | base64 -d > ${staged}; chown ${shellQuote(owner)} ${staged}; chmod ${mode} ${staged}; sync ${staged}; mv -f ${staged} ${shellQuote(path)}`;
 }

@@ -1,11 +1,12 @@
 /** Creates the child resources of a HostCluster. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
-import { backupFolder, copyDirectories, getRestoreDirectory } from "../../plan/backups.ts";
+import { backupFolder, copyDirectories } from "../../plan/backups.ts";
 import { userFiles } from "../../plan/clustered.ts";
 import { balancerSubject, clientNames, loopbackNames } from "../../plan/credentials.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
+import { getRestoreSource } from "../../plan/restore.ts";
 import { balancerName } from "../../plan/service.ts";
 import { revisionSetting, unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configArgs, createToken, issueCertificates, joinMembers, override } from "../../resources/children.ts";
@@ -72,7 +73,7 @@ export function createChildren(context: HostsContext): Children {
     restores: plan.apply(({ spec }) => spec.restore !== undefined),
     backupDirectory: plan.apply(({ spec }) => backupFolder(spec)),
     copyDirectories: plan.apply(({ spec }) => copyDirectories(spec)),
-    restoreDirectory: plan.apply(({ spec }) => getRestoreDirectory(spec)),
+    restoreDirectory: plan.apply(({ spec }) => getRestoreSource(spec)),
     serviceUser: plan.apply(({ spec }) => spec.target.hosts.serviceUser),
   };
   const preflight = new HostPreflight(`${name}-preflight`, preflightArgs, childOptions());
