@@ -190,6 +190,13 @@ const garbageCollection = section(
       apply: "hot",
       deletesData: { when: "lowered", what: "unreferenced blobs sooner" },
     }),
+    undeleteWindow: option(duration({ min: "1s", max: "365d" }).optional(), {
+      description:
+        "How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period.",
+      apply: "hot",
+      deletesData: { when: "lowered", what: "deleted images and tags sooner, and permanently" },
+      example: "7d",
+    }),
     uploadTtl: option(duration({ min: "1s", max: "30d" }).default("24h"), {
       description: "How long an upload may receive no data before it is discarded.",
       apply: "hot",
@@ -213,7 +220,8 @@ const retention = section(
       example: 10,
     }),
     maxAge: option(duration({ min: "1s", max: "36500d" }).optional(), {
-      description: "Age at which an untagged version is deleted.",
+      description:
+        "Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull.",
       apply: "hot",
       deletesData: { when: "lowered", what: "older untagged versions" },
       example: "90d",
