@@ -1596,7 +1596,7 @@ export interface ArtifactsStorageS3Args {
 export interface ArtifactsRetentionArgs {
   /** Number of newest versions to keep in each repository. Deletes data if lowered: older untagged versions. Range: 1 to 1000000. Unit: versions. Apply mode: hot. */
   keepVersions?: Input<number>;
-  /** Age at which an untagged version is deleted. Deletes data if lowered: older untagged versions. Range: 1s to 36500d. Apply mode: hot. */
+  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Deletes data if lowered: older untagged versions. Range: 1s to 36500d. Apply mode: hot. */
   maxAge?: Input<string>;
   /** Rules by which tags expire. A version is deleted when its last tag expires. Deletes data if changed: the tags that the rules do not keep, and their versions. Apply mode: hot. */
   tags?: Input<Input<ArtifactsRetentionTagsItemArgs>[]>;
@@ -1626,6 +1626,8 @@ export interface ArtifactsGarbageCollectionArgs {
   interval?: Input<string>;
   /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push. Deletes data if lowered: unreferenced blobs sooner. Default: "12h". Range: 1s to 30d. Apply mode: hot. */
   gracePeriod?: Input<string>;
+  /** How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period. Deletes data if lowered: deleted images and tags sooner, and permanently. Range: 1s to 365d. Apply mode: hot. */
+  undeleteWindow?: Input<string>;
   /** How long an upload may receive no data before it is discarded. Deletes data if lowered: paused uploads sooner. Default: "24h". Range: 1s to 30d. Apply mode: hot. */
   uploadTtl?: Input<string>;
 }
