@@ -20,7 +20,7 @@ test("tags expire by pattern, count, age and last pull, and take their versions 
   await client.expect(200, "PUT", `${base}/ci/app/-/tags/stable`, { version: 6 });
   skipHours(6 * day);
   await client.pull("ci/app", "b-nightly");
-  assert.partialDeepStrictEqual(await collect(), { expired_tags: 1, deleted_manifests: 1, unlinked_blobs: 2 });
+  assert.partialDeepStrictEqual(await collect(), { expired_tags: 1, deleted_manifests: 1, unlinked_blobs: 0 });
   skipHours(2 * day);
   await collect();
   assert.deepEqual(await listTags("ci/app"), ["b-nightly", "main", "pr-1", "pr-10", "pr-keep", "stable"]);
@@ -144,9 +144,13 @@ for (const keep_versions of [undefined, 3]) {
       before.filter((tag) => !plan.tags.some((each) => each.tag === tag)),
     );
     assert.deepEqual((await collect("?dry_run=true"))["repositories"], []);
+    // The blobs stay for the undelete window.
+    const [later = assert.fail()] = (await collect("?dry_run=true", { at: "1d" }))["repositories"] as (typeof plan)[];
+    skipHours(day);
+    await collect();
     for (const digest of blobs) {
       await client.expect(
-        plan.blobs.some((each) => each.digest === digest) ? 404 : 200,
+        [...plan.blobs, ...later.blobs].some((each) => each.digest === digest) ? 404 : 200,
         "GET",
         `/v2/app/blobs/${digest}`,
       );
@@ -169,8 +173,9 @@ test("a dry run tries rules that are not in the spec, and a real run does not", 
   ] as const)
     await client.pushImage(name, tag);
   const body = { tags: [{ ...everywhere, tags: ["*"], keep_last: 1 }] };
+  const reason = { rule: "tags", reason: "retention.tags[0] keeps only the last 1" };
   assert.deepEqual((await collect("?dry_run=true&repository=app", body))["repositories"], [
-    { name: "app", tags: [{ tag: "a", manifest: digest }], manifests: [], blobs: [] },
+    { name: "app", tags: [{ tag: "a", manifest: digest, ...reason }], manifests: [], blobs: [] },
   ]);
   const path = `${base}/-/garbage-collection`;
   for (const query of ["", "?dryrun=true", "?dry_run=yes", "?dry_run"])

@@ -162,6 +162,8 @@ export async function prepareArtifacts(send: Send): Promise<Examples> {
     signature: query.get("signature"),
   };
   const repository = `${base}/{name}`;
+  const undeleted = await push("undeleted");
+  await send("DELETE", `${base}/undeleted/-/tags/latest`);
   return {
     [`GET ${repository}`]: read,
     [`HEAD ${repository}`]: read,
@@ -173,6 +175,9 @@ export async function prepareArtifacts(send: Send): Promise<Examples> {
     [`GET ${repository}/-/tags`]: read,
     [`PUT ${repository}/-/tags/{tag}`]: { ...read, tag: "stable", body: { version: 1 } },
     [`DELETE ${repository}/-/tags/{tag}`]: { ...(await push("deleted-tag")), tag: "latest" },
+    [`GET ${repository}/-/images`]: read,
+    [`GET ${repository}/-/deleted`]: undeleted,
+    [`POST ${repository}/-/undelete`]: { ...undeleted, body: { tag: "latest" } },
     [`GET ${repository}/-/retention`]: read,
     [`PUT ${repository}/-/retention`]: { ...(await push("retained")), body: { keep_versions: 2, max_age: "1d" } },
     [`DELETE ${repository}/-/retention`]: read,

@@ -41,8 +41,9 @@ test("a file survives a restart, can be pulled from the registry, and is collect
   assert.deepEqual(await collectAfter(100), [0, 0]);
   assert.equal((await fetch(`${url}/api/v1/artifacts/team/data`, { method: "DELETE" })).status, 204);
   assert.equal((await fetch(blob, { method: "HEAD" })).status, 200);
-  assert.deepEqual(await collectAfter(11), [2, 0], "the HEAD protects the layer");
-  assert.deepEqual(await collectAfter(5), [1, 0]);
+  assert.deepEqual(await collectAfter(11), [0, 0], "the file can be undeleted");
+  assert.deepEqual(await collectAfter(2), [2, 0], "the HEAD protects the layer");
+  assert.deepEqual(await collectAfter(3), [1, 0]);
   assert.equal((await fetch(blob, { method: "HEAD" })).status, 404);
   assert.deepEqual(await collectAfter(13), [0, 3]);
 });
@@ -59,7 +60,7 @@ test("a repository without its own policy keeps the configured number of version
     await fetch(`${url}/api/v1/artifacts/-/garbage-collection`, { method: "POST" });
     return ((await (await fetch(`${file}/-/versions`)).json()) as { versions: unknown[] }).versions.length;
   };
-  assert.deepEqual([await countVersionsAfter(23), await countVersionsAfter(2)], [2, 1]);
+  assert.deepEqual([await countVersionsAfter(26), await countVersionsAfter(2)], [2, 1]);
 });
 
 test("a scrub finds a corrupted block after repair.interval, unless repair is disabled", async (t) => {

@@ -7,9 +7,13 @@ import type { BlobRef } from "./content.ts";
 import type { ParsedManifest, Reference } from "./input/manifest.ts";
 import { algorithmOf, matchesAny } from "./input/names.ts";
 import { decode, keys, type ManifestRecord, put, read, type Reader, remove, removeAll, scan } from "./layout.ts";
-import type { RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
+import type { Deletion, Reason, RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
+import { readAll, wholeRepository } from "./layout.ts";
 import type { Links } from "./links.ts";
-import { orphan, orphanDependents, removeManifest } from "./manifest-removal.ts";
+import type { PushLeases } from "./maintenance/push-leases.ts";
+import { orphan, orphanDependents, removeManifest, removeTag, writeTombstone } from "./manifest-removal.ts";
+import { reviveDeleted, updateDeletedUsage } from "./retention/deleted-usage.ts";
+import { type Commit, commitInBatches, maxBatchOperations } from "./transactions.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
 import { attaches, isAttachment, isCosignTag, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
 import { digestOf, type Uploads } from "./uploads.ts";
@@ -17,6 +21,7 @@ import { digestOf, type Uploads } from "./uploads.ts";
 interface CatalogDeps extends ArtifactContext {
   readonly links: Links;
   readonly uploads: Uploads;
+  readonly pushes: PushLeases;
 }
 
 /** The headers of a conditional request. They apply to the version of a tag, or without one to the newest version. */
@@ -36,6 +41,8 @@ export interface ManifestPush {
   readonly author: string | null;
   /** See `RepositoryRecord.isCache`. */
   readonly isCache?: true;
+  /** See `TagRecord.fallback`. */
+  readonly fallback?: string | undefined;
   /** See `VersionRecord.request`. */
   readonly request?: string | undefined;
   /** If it finds the result of an earlier attempt, nothing is changed. */
@@ -50,12 +57,24 @@ export interface Pushed {
 }
 
 /** Leaves room in a transaction for the lock, the fence and the manifest's own keys. */
-export const maxTagsPerTransaction = 100;
+export const maxTagsPerTransaction: number = maxBatchOperations;
 const concurrentReads = 32;
+const requested: Reason = { rule: "request", detail: "a client has deleted it" };
 
 export async function findNewestVersion(store: Reader, name: string): Promise<VersionRecord | undefined> {
   const [entry] = (await store.range({ prefix: keys.version(name), order: "descending", limit: 1 })).entries;
   return entry && decode<VersionRecord>(entry).value;
+}
+
+/** Returns the operation that lists a manifest in the referrers API, if it has a subject. */
+export function indexReferrer(
+  name: string,
+  digest: string,
+  { mediaType, artifactType, size, subject }: ManifestRecord,
+  annotations: ParsedManifest["annotations"],
+): Operation[] {
+  const descriptor = { mediaType, digest, size, annotations, ...(artifactType && { artifactType }) };
+  return subject === undefined ? [] : [put(keys.referrer(name, subject, digest), descriptor)];
 }
 
 export class Catalog {
@@ -104,22 +123,23 @@ export class Catalog {
     return locks.update(name, async (commit) => {
       const concurrent = await push.findEarlier?.();
       if (concurrent !== undefined) return concurrent;
-      const [existing] = await Promise.all([
+      const [existing, tagLosses] = await Promise.all([
         read(store, keys.manifest(name, digest)),
+        this.#recordTagLosses(name, tags, digest),
         checkTags(),
         this.#requireAll(name, [...references, { ...blob, kind: "blob" }]),
       ]);
-      const record = { ...(existing?.value ?? toRecord(manifest, blob)), orphaned: undefined };
+      const record = { ...(existing?.value ?? toRecord(manifest, blob)), orphaned: undefined, pushedAt: now() };
       const named = await this.#name(
         name,
         { digest, createdAt: now(), createdBy: push.author, request: push.request },
         record,
         push,
       );
-      const { mediaType, artifactType, subject, annotations } = { ...manifest, ...record };
-      const descriptor = { mediaType, digest, size: bytes.length, annotations, ...(artifactType && { artifactType }) };
-      const referrer = subject === undefined ? [] : [put(keys.referrer(name, subject, digest), descriptor)];
-      await commit([...named.operations, ...referrer]);
+      await reviveDeleted(this.#deps, commit, name, references);
+      // Recording a loss too early is harmless while the tag remains.
+      if (tagLosses.length + tags.length > maxTagsPerTransaction) await commit(tagLosses.splice(0));
+      await commit([...named.operations, ...tagLosses, ...indexReferrer(name, digest, record, manifest.annotations)]);
       metrics.pushes.inc();
       return { digest, record, version: named.created };
     });
@@ -135,20 +155,35 @@ export class Catalog {
       await this.#checkMove(name, [condition.tag], digest, condition);
       const record = { digest, version, taggedAt: now() };
       const revived = manifest.value.orphaned ? [put(manifest.key, { ...manifest.value, orphaned: undefined })] : [];
-      await commit([put(keys.tag(name, condition.tag), record), ...revived]);
+      const tagLosses = await this.#recordTagLosses(name, [condition.tag], digest);
+      await commit([put(keys.tag(name, condition.tag), record), ...revived, ...tagLosses]);
       return record;
     });
   }
 
-  /** @throws ApiProblem, StoreError */
-  deleteTag(name: string, condition: Condition & { tag: string }): Promise<void> {
+  /**
+   * Forgets a cached tag's fallback, unless the tag has moved on from `digest`.
+   * @throws ApiProblem, StoreError
+   */
+  dropFallback(name: string, tag: string, digest: string): Promise<void> {
     const { store, locks } = this.#deps;
-    const key = keys.tag(name, condition.tag);
     return locks.update(name, async (commit) => {
-      if ((await store.get(key)) === null) throw manifestNotFound(name, `tag ${condition.tag}`);
-      await this.#requireMutable(name, condition.tag);
+      const current = await read(store, keys.tag(name, tag));
+      if (current?.value.digest === digest) await commit([put(current.key, { ...current.value, fallback: undefined })]);
+    });
+  }
+
+  /** @throws ApiProblem, StoreError */
+  deleteTag(name: string, condition: Condition & { tag: string }, reason = requested): Promise<void> {
+    const { store, locks, now } = this.#deps;
+    const { tag } = condition;
+    return locks.update(name, async (commit) => {
+      const target = await read(store, keys.tag(name, tag));
+      if (target === undefined) throw manifestNotFound(name, `tag ${tag}`);
+      await this.#requireMutable(name, tag);
       await this.check(name, condition);
-      await commit([remove(key)]);
+      const removal = removeTag(name, tag, target.value, { ...reason, deletedAt: now() });
+      await commit([...removal, put(keys.untaggedAt(name, target.value.digest), now())]);
     });
   }
 
@@ -157,18 +192,21 @@ export class Catalog {
    * @throws ApiProblem, StoreError
    */
   deleteManifest(name: string, digest: string): Promise<void> {
-    const { store, locks, reverseIndex } = this.#deps;
-    return locks.update(name, async (commit) => {
+    const { store, reverseIndex } = this.#deps;
+    return this.#deleteContent(name, async (commit, deletion) => {
       const manifest = (await read(store, keys.manifest(name, digest)))?.value;
       if (manifest === undefined) throw manifestNotFound(name, `manifest ${digest}`);
       await this.#requireUnreferenced(name, digest);
       const tags = await (await reverseIndex.open(store, keys.tag(name)))(digest);
       for (const tag of tags) await this.#requireMutable(name, tag);
       await orphanDependents(store, commit, name, digest, manifest);
-      const removals = tags.map((tag) => remove(keys.tag(name, tag)));
-      while (removals.length > maxTagsPerTransaction) await commit(removals.splice(0, maxTagsPerTransaction));
-      const tombstone = put(keys.tombstone(name, digest), { references: manifest.references });
-      await commit([...removals, ...removeManifest(name, digest, manifest), tombstone]);
+      const removals: Operation[][] = [];
+      for (const tag of tags) {
+        const target = await read(store, keys.tag(name, tag));
+        if (target !== undefined) removals.push(removeTag(name, tag, target.value, deletion));
+      }
+      const version = await read(store, keys.version(name, manifest.version ?? noVersion));
+      await commitInBatches(commit, [...removals, removeManifest(name, digest, manifest, version?.value, deletion)]);
     });
   }
 
@@ -190,15 +228,37 @@ export class Catalog {
    * @throws ApiProblem, StoreError
    */
   deleteRepository(name: string): Promise<void> {
-    const { store, locks, settings } = this.#deps;
-    return locks.update(name, async (commit) => {
-      if ((await store.get(keys.repository(name))) === null) throw repositoryNotFound(name);
+    const { store, settings } = this.#deps;
+    return this.#deleteContent(name, async (commit, deletion) => {
+      const repository = (await read(store, keys.repository(name)))?.value;
+      if (repository === undefined) throw repositoryNotFound(name);
+      const tags = await readAll(store, keys.tag(name));
       if (settings().immutableTags?.some(({ repositories }) => matchesAny(repositories, name)) === true) {
-        for await (const { suffix: tag } of scan(store, keys.tag(name))) await this.#requireMutable(name, tag);
+        for (const tag of tags.keys()) await this.#requireMutable(name, tag);
       }
-      const prefixes = [keys.tag(name), keys.version(name), keys.manifest(name), keys.referrer(name)];
-      const tombstone = put(keys.tombstone(name, "*"), { references: [] });
-      await commit([remove(keys.repository(name)), ...prefixes.map(removeAll), tombstone]);
+      const versions = new Map<string, VersionRecord>();
+      for await (const { value } of scan(store, keys.version(name))) versions.set(value.digest, value);
+      // These records have no effect until the last transaction has removed the names.
+      const records = [...tags].map(([tag, target]) => [put(keys.deletedTag(name, tag), { target, deletion })]);
+      for await (const { suffix: digest, value } of scan(store, keys.manifest(name))) {
+        records.push([writeTombstone(name, digest, value, versions.get(digest), deletion)]);
+      }
+      const prefixes = [keys.tag, keys.version, keys.manifest, keys.referrer, keys.untaggedAt];
+      const removal = [
+        remove(keys.repository(name)),
+        ...prefixes.map((prefix) => removeAll(prefix(name))),
+        put(keys.tombstone(name, wholeRepository), { references: [], deletion }),
+        put(keys.deletedRepository(name), { repository, deletion }),
+      ];
+      await commitInBatches(commit, [...records, removal]);
+    });
+  }
+
+  async #deleteContent(name: string, work: (commit: Commit, deletion: Deletion) => Promise<void>): Promise<void> {
+    const { locks, log, now } = this.#deps;
+    await locks.update(name, (commit) => work(commit, { ...requested, deletedAt: now() }));
+    await updateDeletedUsage(this.#deps, name).catch((error: unknown) => {
+      log.warn({ err: error, repository: name }, "deleted content counts towards its quota until garbage collection");
     });
   }
 
@@ -248,7 +308,7 @@ export class Catalog {
     name: string,
     origin: Omit<VersionRecord, "version">,
     record: ManifestRecord,
-    { tags, isCache }: ManifestPush,
+    { tags, isCache, fallback }: ManifestPush,
   ): Promise<{ operations: Operation[]; created: VersionRecord | undefined }> {
     const { store } = this.#deps;
     const { digest, createdAt } = origin;
@@ -270,9 +330,20 @@ export class Catalog {
     if (created !== undefined) operations.push(put(keys.version(name, lastVersion), created));
     operations.push(...(await this.#orphanReplaced(name, tags[0] ?? "", digest)));
     for (const tag of new Set(tags)) {
-      operations.push(put(keys.tag(name, tag), { digest, version: version ?? noVersion, taggedAt: createdAt }));
+      operations.push(
+        put(keys.tag(name, tag), { digest, version: version ?? noVersion, taggedAt: createdAt, fallback }),
+      );
     }
     return { operations, created };
+  }
+
+  /** Returns the operations that start the age of the manifests that lose these tags to `digest`. */
+  async #recordTagLosses(name: string, tags: readonly string[], digest: string): Promise<Operation[]> {
+    const { store, now } = this.#deps;
+    const targets = await Promise.all(tags.map((tag) => read(store, keys.tag(name, tag))));
+    const losers = new Set(targets.map((target) => target?.value.digest ?? digest));
+    losers.delete(digest);
+    return [...losers].map((loser) => put(keys.untaggedAt(name, loser), now()));
   }
 
   /** To add a signature, cosign replaces the manifest with one that has another layer. */

@@ -28,6 +28,10 @@ export interface TagRecord {
   readonly version: number;
   /** Earlier releases did not record it. */
   readonly taggedAt?: number;
+  /** When it was undeleted. */
+  readonly restoredAt?: number;
+  /** In a cache: the tag's previous image, until the current one is cached as completely (`mirror/completeness.ts`). */
+  readonly fallback?: string | undefined;
 }
 
 export interface VersionRecord {
@@ -54,6 +58,52 @@ export interface ManifestRecord {
   readonly version?: number | undefined;
   /** Its index or subject was deleted, or its last tag has expired, so it is kept only while something else refers to it. */
   readonly orphaned?: true | undefined;
+  /** The time of its last push. Earlier releases did not record it. */
+  readonly pushedAt?: number;
+  /** When it was undeleted. */
+  readonly restoredAt?: number;
+}
+
+/** Why something is kept or deleted. */
+export interface Reason {
+  /** An option of `artifacts`, or another cause. `request` means that a client has deleted it. */
+  readonly rule:
+    | "tags"
+    | "max_age"
+    | "keep_versions"
+    | "immutable_tags"
+    | "upstreams"
+    | "tagged"
+    | "parent"
+    | "unreferenced"
+    | "none"
+    | "request";
+  readonly detail: string;
+}
+
+export interface Deletion extends Reason {
+  readonly deletedAt: number;
+}
+
+/** A deleted manifest, for the clients that were given it and for undeleting it. Earlier releases stored only `references`. */
+export interface TombstoneRecord {
+  readonly references: readonly string[];
+  readonly manifest?: Omit<ManifestRecord, "references">;
+  readonly version?: VersionRecord | undefined;
+  readonly deletion?: Deletion;
+}
+
+/** The digest in the key of a deleted repository's tombstone. */
+export const wholeRepository = "*";
+
+export interface DeletedTagRecord {
+  readonly target: TagRecord;
+  readonly deletion: Deletion;
+}
+
+export interface DeletedRepositoryRecord {
+  readonly repository: RepositoryRecord;
+  readonly deletion: Deletion;
 }
 
 /** Makes a blob readable in a repository. */
@@ -62,6 +112,10 @@ export interface LinkRecord {
   readonly class: DataClass;
   /** When a client was last told that the blob exists. For a manifest, that includes pulls. */
   readonly touchedAt: number;
+  /** When a manifest was last pulled. Earlier releases did not record it. */
+  readonly pulledAt?: number;
+  /** Only deleted images have the blob, so it counts towards no quota. */
+  readonly isDeleted?: true | undefined;
 }
 
 export interface BlobRecord {
@@ -185,10 +239,14 @@ export const keys = {
   upload: (id = ""): Key<UploadRecord> => `${content}uploads/${id}`,
   receipt: (id = ""): Key<ReceiptRecord> => `${content}receipts/${id}`,
   garbage: (id = ""): Key<GarbageRecord> => `${content}garbage/${id}`,
-  /** The references of a deleted manifest, for the clients that were given it. The digest `*` stands for a deleted repository. */
-  tombstone: (name: string, digest = ""): Key<{ readonly references: readonly string[] }> =>
-    `${content}tombstones/${name}@${digest}`,
   tombstones: `${content}tombstones/`,
+  tombstone: (name: string, digest = ""): Key<TombstoneRecord> => `${content}tombstones/${name}@${digest}`,
+  /** Like tombstones, these are outside `names`, where a full store would reject them and so prevent deletions. */
+  deletedTags: `${content}deleted-tags/` as Key<DeletedTagRecord>,
+  deletedTag: (name: string, tag = ""): Key<DeletedTagRecord> => `${content}deleted-tags/${name}:${tag}`,
+  deletedRepository: (name = ""): Key<DeletedRepositoryRecord> => `${content}deleted-repositories/${name}`,
+  /** When a version last lost a tag. */
+  untaggedAt: (name: string, digest = ""): Key<number> => `${content}untagged-at/${name}@${digest}`,
   lock: (stripe: number): string => `${content}locks/${stripe}`,
   signingKey: `${content}signing-key` as Key<string>,
   /** Identifies a restored cluster and its standby regions as a user of the bucket (`ownership.ts`). */

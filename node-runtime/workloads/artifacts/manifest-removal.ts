@@ -1,6 +1,7 @@
-/** The steps of deleting a manifest, which clients and garbage collection share. */
+/** The steps of deleting a tag or manifest, which clients and garbage collection share. */
 import type { Operation } from "../../store/store.ts";
-import { keys, type ManifestRecord, put, read, readAll, type Reader, remove } from "./layout.ts";
+import { type Deletion, keys, type ManifestRecord, put, read, readAll, type Reader, remove } from "./layout.ts";
+import type { TagRecord, VersionRecord } from "./layout.ts";
 import { isAttachment } from "./tags.ts";
 import type { Commit } from "./transactions.ts";
 
@@ -31,11 +32,35 @@ export async function orphan(store: Reader, name: string, digest: string): Promi
   return [put(keys.manifest(name, digest), { ...record, orphaned: true })];
 }
 
+/** Deletes a tag so that it can be undeleted. */
+export function removeTag(name: string, tag: string, target: TagRecord, deletion: Deletion): Operation[] {
+  return [remove(keys.tag(name, tag)), put(keys.deletedTag(name, tag), { target, deletion })];
+}
+
 /** Deletes a manifest and its version. The caller deletes its tags, and has checked that nothing refers to it. */
-export function removeManifest(name: string, digest: string, { version, subject }: ManifestRecord): Operation[] {
+export function removeManifest(
+  name: string,
+  digest: string,
+  record: ManifestRecord,
+  version: VersionRecord | undefined,
+  deletion: Deletion,
+): Operation[] {
   return [
     remove(keys.manifest(name, digest)),
-    ...(version === undefined ? [] : [remove(keys.version(name, version))]),
-    ...(subject === undefined ? [] : [remove(keys.referrer(name, subject, digest))]),
+    remove(keys.untaggedAt(name, digest)),
+    ...(record.version === undefined ? [] : [remove(keys.version(name, record.version))]),
+    ...(record.subject === undefined ? [] : [remove(keys.referrer(name, record.subject, digest))]),
+    writeTombstone(name, digest, record, version, deletion),
   ];
+}
+
+/** A tombstone has no effect while its manifest exists, so it may be written early. */
+export function writeTombstone(
+  name: string,
+  digest: string,
+  { references, ...manifest }: ManifestRecord,
+  version: VersionRecord | undefined,
+  deletion: Deletion,
+): Operation {
+  return put(keys.tombstone(name, digest), { references, manifest, version, deletion });
 }

@@ -20,6 +20,7 @@ export const problemCodes = {
   "still-referenced": { status: 409, title: "A manifest refers to the content" },
   "immutable-tag": { status: 409, title: "The tag cannot be moved or deleted" },
   "not-a-file": { status: 409, title: "The version is not a single file" },
+  "content-deleted": { status: 410, title: "A part of the image has been deleted permanently" },
   "block-gone": { status: 410, title: "This region does not have the block" },
   "range-not-satisfiable": { status: 416, title: "The range is outside the content" },
   // With a 5xx, the load balancer would take healthy nodes out of rotation.

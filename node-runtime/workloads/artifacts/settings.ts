@@ -22,6 +22,7 @@ export function artifactSettings(config: NodeConfig) {
       enabled: garbageCollection.enabled,
       interval: parseDuration(garbageCollection.interval),
       gracePeriod: parseDuration(garbageCollection.gracePeriod),
+      undeleteWindow: parseDuration(garbageCollection.undeleteWindow ?? garbageCollection.gracePeriod),
       uploadTtl: parseDuration(garbageCollection.uploadTtl),
     },
     repair: { enabled: repair.enabled, interval: parseDuration(repair.interval) },

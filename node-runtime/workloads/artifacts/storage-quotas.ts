@@ -14,11 +14,17 @@ import { artifactProblem } from "./problems.ts";
 
 type Quota = NonNullable<NodeConfig["artifacts"]["quotas"]>[number];
 
-/** The size that an upload or mount on this node is about to have. */
+interface Blob {
+  readonly digest: string;
+  readonly size: number;
+}
+
+/** What a request on this node is about to add: an upload of some size, or existing blobs. */
 interface Claim {
   readonly repository: string;
   /** The key of an upload, whose recorded size is part of `size`. */
   readonly key: string | undefined;
+  readonly blobs: readonly Blob[];
   size: number;
 }
 
@@ -62,15 +68,18 @@ class Usage {
   }
 
   /** Returns how much a claim adds to `bytes`. */
-  measure({ repository, key = "", size }: Claim): number {
-    return matchesAny(this.#patterns, repository) ? Math.max(0, size - (this.#uploads.get(key) ?? 0)) : 0;
+  measure({ repository, key = "", size, blobs }: Claim): number {
+    if (!matchesAny(this.#patterns, repository)) return 0;
+    const uploaded = Math.max(0, size - (this.#uploads.get(key) ?? 0));
+    return blobs.reduce((sum, blob) => sum + (this.has(blob) ? 0 : blob.size), uploaded);
   }
 
-  has(digest: string | undefined): boolean {
-    return this.#blobs.has(digest ?? "");
+  has({ digest }: Blob): boolean {
+    return this.#blobs.has(digest);
   }
 
-  #setLink(key: string, link: LinkRecord | undefined): void {
+  #setLink(key: string, stored: LinkRecord | undefined): void {
+    const link = stored?.isDeleted ? undefined : stored;
     const [name = "", digest = ""] = key.slice(keys.links.length).split("@");
     if (!matchesAny(this.#patterns, name)) return;
     const known = this.#blobs.get(digest);
@@ -139,16 +148,26 @@ export class StorageQuotas {
   }
 
   /**
-   * Counts an upload or a mount until the store has it. The reservation starts empty.
-   * @param digest that of a mounted blob. It costs nothing in a quota that already counts it
+   * Counts an upload until the store has it. The reservation starts empty.
    * @throws ApiProblem, StoreError
    */
-  async reserve(
-    repository: string,
-    { uploadId, digest }: { uploadId?: string; digest?: string } = {},
-  ): Promise<QuotaReservation> {
-    const quotas = (await this.list(repository)).filter(({ usage }) => !usage.has(digest));
-    const claim = { repository, key: uploadId === undefined ? undefined : keys.upload(uploadId), size: 0 };
+  async reserve(repository: string, uploadId?: string): Promise<QuotaReservation> {
+    const key = uploadId === undefined ? undefined : keys.upload(uploadId);
+    return this.#open(await this.list(repository), { repository, key, blobs: [], size: 0 });
+  }
+
+  /**
+   * Counts existing blobs while `link` adds them to the repository. They cost nothing in a quota that already counts them.
+   * @throws ApiProblem if a quota does not allow them, StoreError
+   */
+  async admit(repository: string, blobs: readonly Blob[], link: () => Promise<unknown>): Promise<void> {
+    const quotas = (await this.list(repository)).filter(({ usage }) => !blobs.every((blob) => usage.has(blob)));
+    await using reservation = this.#open(quotas, { repository, key: undefined, blobs, size: 0 });
+    reservation.grow(0);
+    await link();
+  }
+
+  #open(quotas: Awaited<ReturnType<StorageQuotas["list"]>>, claim: Claim): QuotaReservation {
     const grow = (wanted: number): void => {
       for (const { quota, limit, usage } of quotas) {
         const others = [...this.#claims].filter((other) => other !== claim);

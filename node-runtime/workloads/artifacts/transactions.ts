@@ -39,6 +39,28 @@ export async function transact<Result>(
   throw contended();
 }
 
+/** These leave room in a transaction for the lock and the fence. */
+export const maxBatchOperations = 100;
+const maxBatchCharacters = 256 * 1024;
+
+/** Commits the groups in order, in as few transactions as possible. A group is never split. */
+export async function commitInBatches(commit: Commit, groups: Iterable<readonly Operation[]>): Promise<void> {
+  let batch: Operation[] = [];
+  let characters = 0;
+  for (const group of groups) {
+    const size = JSON.stringify(group).length;
+    const isFull = batch.length + group.length > maxBatchOperations || characters + size > maxBatchCharacters;
+    if (isFull && batch.length > 0) {
+      await commit(batch);
+      batch = [];
+      characters = 0;
+    }
+    batch.push(...group);
+    characters += size;
+  }
+  if (batch.length > 0) await commit(batch);
+}
+
 function contended(): ApiProblem {
   const headers = { "retry-after": "1" };
   return new ApiProblem("overloaded", "too many concurrent changes to the same content; try again", { headers });

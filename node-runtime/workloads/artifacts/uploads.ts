@@ -239,7 +239,9 @@ export class Uploads {
       const links = (existing?.links ?? 0) + (link === undefined ? 1 : 0);
       const operations = [remove(keys.upload(id))];
       if (link === undefined || !this.#deps.links.isFresh(link.value)) {
-        operations.push(put(linkKey, { size, class: dataClass, touchedAt: now() }));
+        operations.push(
+          put(linkKey, { ...link?.value, size, class: dataClass, touchedAt: now(), isDeleted: undefined }),
+        );
       }
       if (keepsReceipt) operations.push(put(keys.receipt(id), { repository, digest, touchedAt: now() }));
       if (existing && intact.get(existing.id) === true) {
@@ -276,7 +278,7 @@ export class Uploads {
     const { keepsPartial } = options;
     admission.checkSize(upload.size + (body.length ?? 0));
     using reservation = await admission.reserve(body.length ?? 0);
-    await using quota = await storageQuotas.reserve(upload.repository, { uploadId: upload.id });
+    await using quota = await storageQuotas.reserve(upload.repository, upload.id);
     quota.grow(upload.size + (body.length ?? 0));
     const running = this.#takeHash(upload, options.algorithm);
     if (!upload.isClaimed) await this.#update(upload, upload.size, [removeListsFrom(upload)]);

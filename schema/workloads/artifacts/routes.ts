@@ -28,7 +28,7 @@ const pull: RouteClass = {
 
 /** Requests for manifests and names, which transfer no blob. */
 const metadataPath =
-  "/(?:v2/(?:_catalog|token|.+/(?:manifests|tags|referrers)/[^/]+)?$|api/v1/artifacts/.+/-/(?:tags|versions|retention))";
+  "/(?:v2/(?:_catalog|token|.+/(?:manifests|tags|referrers)/[^/]+)?$|api/v1/artifacts/.+/-/(?:tags|versions|retention|images|deleted))";
 
 /** The OCI specification has no codes for server errors. Docker's clients know `UNAVAILABLE` and `UNKNOWN`. */
 const errorCodes: Readonly<Record<number, string>> = {

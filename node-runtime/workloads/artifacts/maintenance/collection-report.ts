@@ -1,12 +1,28 @@
 /** What a garbage collection has removed, or would remove. */
 import * as z from "zod";
-import type { Plan } from "./plan.ts";
+import type { Reason } from "../layout.ts";
+import type { Plan } from "../retention/plan.ts";
+
+export const reasonFields = {
+  rule: z
+    .string()
+    .describe(
+      "The deciding option (tags, max_age, keep_versions, immutable_tags, upstreams), or tagged, parent, unreferenced, none or request",
+    ),
+  reason: z.string().describe("The same in words"),
+};
+
+export function renderReason({ rule, detail }: Reason): { rule: string; reason: string } {
+  return { rule, reason: detail };
+}
 
 const repositoryPlan = z.object({
   name: z.string(),
-  tags: z.array(z.object({ tag: z.string(), manifest: z.string() })),
-  manifests: z.array(z.object({ digest: z.string(), version: z.int().nullable() })),
-  blobs: z.array(z.object({ digest: z.string(), size: z.int() })).describe("Other repositories may still have them"),
+  tags: z.array(z.object({ tag: z.string(), manifest: z.string(), ...reasonFields })),
+  manifests: z.array(z.object({ digest: z.string(), version: z.int().nullable(), ...reasonFields })),
+  blobs: z
+    .array(z.object({ digest: z.string(), size: z.int(), ...reasonFields }))
+    .describe("A deleted image keeps its blobs for the undelete window. Other repositories may still have them"),
 });
 
 export const collectionReport = z.object({
@@ -24,6 +40,7 @@ export const collectionReport = z.object({
     .int()
     .describe("Released blobs that this node could not delete. It retries, and its log has the cause"),
   failed_repositories: z.array(z.string()).describe("Repositories that were skipped. The node's log has the cause"),
+  warnings: z.array(z.string()).describe("Patterns that match nothing, and repositories that ignore the tried policy"),
   repositories: z.array(repositoryPlan).optional().describe("Only in a dry run: what each repository would lose"),
 });
 
@@ -43,16 +60,30 @@ export function createReport(dryRun: boolean): CollectionReport {
     inherited_blobs: 0,
     failed_blobs: 0,
     failed_repositories: [],
+    warnings: [],
     ...(dryRun && { repositories: [] }),
   };
 }
 
 /** Adds a plan to the report of a dry run. */
 export function describePlan(report: CollectionReport, name: string, plan: Plan): void {
-  const attached = plan.manifests.flatMap(({ digest, tags }) => tags.map((tag) => ({ tag, digest })));
-  const tags = [...plan.expiredTags, ...attached].map(({ tag, digest }) => ({ tag, manifest: digest }));
-  const manifests = plan.manifests.map(({ digest, record }) => ({ digest, version: record.version ?? null }));
-  const blobs = plan.links.map((digest) => ({ digest, size: plan.storedLinks.get(digest)?.value.size ?? 0 }));
+  const tags = [...plan.tags, ...plan.manifests.flatMap((manifest) => manifest.tags)].map(
+    ({ tag, target, reason }) => ({
+      tag,
+      manifest: target.digest,
+      ...renderReason(reason),
+    }),
+  );
+  const manifests = plan.manifests.map(({ digest, record, reason }) => ({
+    digest,
+    version: record.version ?? null,
+    ...renderReason(reason),
+  }));
+  const blobs = plan.links.map(({ digest, link, reason }) => ({
+    digest,
+    size: link.value.size,
+    ...renderReason(reason),
+  }));
   report.expired_tags += tags.length;
   report.deleted_manifests += manifests.length;
   report.unlinked_blobs += blobs.length;

@@ -1,5 +1,4 @@
 /** Garbage collection. It changes only the store; `sweeper.ts` then deletes the blocks. */
-import type { TagRule } from "@quorumkit/schema/internal/workloads/artifacts/tag-options.ts";
 import { Mutex } from "../../../common/mutex.ts";
 import { StoreError } from "../../../store/errors.ts";
 import { getPrefixEnd } from "../../../store/keys.ts";
@@ -7,24 +6,28 @@ import type { Compare, Store } from "../../../store/store.ts";
 import { areAllNodesCurrent, type ArtifactContext } from "../context.ts";
 import {
   decode,
+  type Deletion,
   discardBlocks,
   type GarbageRecord,
   type Key,
   keys,
   put,
-  read,
   remove,
   scan,
   unchanged,
 } from "../layout.ts";
 import type { Links } from "../links.ts";
-import { orphanDependents, removeManifest } from "../manifest-removal.ts";
+import { repositoryNotFound } from "../problems.ts";
+import { listSteps } from "../retention/apply.ts";
+import { findWrongMarks, updateDeletedUsage } from "../retention/deleted-usage.ts";
+import { PatternWarnings } from "../retention/pattern-warnings.ts";
+import { planCollection } from "../retention/plan.ts";
+import { type Policy, readRepository } from "../retention/state.ts";
 import { type Commit, ensureRandom } from "../transactions.ts";
 import type { Uploads } from "../uploads.ts";
 import { migrateAttachments } from "./attachment-migration.ts";
 import { type CollectionReport, createReport, describePlan } from "./collection-report.ts";
 import type { DownloadLeases } from "./download-leases.ts";
-import { type Plan, planCollection } from "./plan.ts";
 import type { PushLeases } from "./push-leases.ts";
 import type { Sweeper } from "./sweeper.ts";
 
@@ -40,8 +43,10 @@ interface CollectionOptions {
   readonly dryRun?: boolean | undefined;
   /** Only this repository's tags, manifests and links are collected. */
   readonly repository?: string | undefined;
-  /** They replace `artifacts.retention.tags`. */
-  readonly tagRules?: readonly TagRule[] | undefined;
+  /** For a dry run: the options that replace those of `artifacts.retention`. */
+  readonly retention?: Partial<Policy["retention"]> | undefined;
+  /** For a dry run: a future time up to which tags, manifests and blobs expire. */
+  readonly at?: number | undefined;
   /** Whether to wait until this node has deleted the released blocks. */
   readonly sweeps?: boolean;
 }
@@ -64,6 +69,8 @@ export class Collector {
   readonly #deps: CollectorDeps;
   readonly #mutex = new Mutex();
   #isMigrated = false;
+  /** Each run finds the same warnings again. */
+  #loggedWarnings = new Set<string>();
 
   constructor(deps: CollectorDeps) {
     this.#deps = deps;
@@ -84,9 +91,7 @@ export class Collector {
       if (!outOfStep()) {
         await this.prepare(signal);
         if (repository === undefined) await this.#expireUploads(run);
-        for (const name of repository === undefined ? await listRepositories(store) : [repository]) {
-          await this.#collectRepository(name, run);
-        }
+        await this.#applyRetention(run);
         if (repository !== undefined) return report;
         await this.#release(keys.garbage(), store, run);
       }
@@ -143,60 +148,71 @@ export class Collector {
     }
   }
 
-  /** A repository that fails does not hold up the others. */
-  async #collectRepository(name: string, { report, signal, dryRun, tagRules }: Run): Promise<void> {
-    const { locks, settings, log } = this.#deps;
-    const plan = (): Promise<Plan> => planCollection(this.#deps, name, tagRules ?? settings().retention.tags ?? []);
+  async #applyRetention(run: Run): Promise<void> {
+    const { store, links, log } = this.#deps;
+    const { report, signal, dryRun, repository } = run;
+    await links.recordDelayedPulls();
+    const names = repository === undefined ? await listRepositories(store) : [repository];
+    if (dryRun && repository !== undefined && !(await isKnown(store, repository))) throw repositoryNotFound(repository);
+    const patterns = new PatternWarnings(this.#getPolicy(run));
+    for (const name of names) {
+      try {
+        await this.#collectRepository(name, run, patterns);
+      } catch (error) {
+        // A repository that fails does not hold up the others.
+        if (error instanceof StoreError || signal.aborted) throw error;
+        log.error({ err: error, repository: name }, "garbage collection failed for a repository");
+        report.failed_repositories.push(name);
+      }
+      signal.throwIfAborted();
+    }
+    report.warnings.push(...patterns.list(repository));
+    if (dryRun || repository !== undefined) return;
+    for (const warning of report.warnings) {
+      if (!this.#loggedWarnings.has(warning)) log.warn({ warning }, "a pattern of a tag rule matches nothing");
+    }
+    this.#loggedWarnings = new Set(report.warnings);
+    for (const prefix of [keys.deletedTags, keys.deletedRepository()]) await this.#forgetDeleted(prefix);
+  }
+
+  #getPolicy({ retention }: Run): Policy {
+    const settings = this.#deps.settings();
+    return { ...settings, retention: { ...settings.retention, ...retention } };
+  }
+
+  async #collectRepository(name: string, run: Run, patterns: PatternWarnings): Promise<void> {
+    const deps = this.#deps;
+    const { report, signal, dryRun, retention = {}, at } = run;
+    // Most repositories have no garbage, and finding that out needs no lock.
+    const first = await readRepository(deps, name);
+    const plan = planCollection(first, this.#getPolicy(run), Math.max(at ?? first.now, first.now));
+    if (first.record !== undefined) patterns.addRepository(name, [...first.tags.keys()]);
+    if (dryRun) {
+      describePlan(report, name, plan);
+      if (first.record?.retention !== undefined && ("maxAge" in retention || "keepVersions" in retention)) {
+        report.warnings.push(`${name} has its own retention policy, which overrides max_age and keep_versions`);
+      }
+      return;
+    }
     const collectSome = async (commit: Commit): Promise<boolean> => {
-      const current = await plan();
-      const steps = this.#listSteps(name, current, report);
-      const limit = Math.max(changesPerLock, Math.ceil(current.storedLinks.size / linksPerChange));
+      const state = await readRepository(deps, name);
+      const steps = listSteps(deps, state, planCollection(state, this.#getPolicy(run)), report);
+      const limit = Math.max(changesPerLock, Math.ceil(state.links.size / linksPerChange));
       for (const step of steps.slice(0, limit)) await step(commit);
       return steps.length > limit;
     };
-    try {
-      // Most repositories have no garbage, and finding that out needs no lock.
-      const first = await plan();
-      if (dryRun) describePlan(report, name, first);
-      const hasGarbage = !dryRun && this.#listSteps(name, first, report).length > 0;
-      if (hasGarbage) while (await locks.update(name, collectSome)) signal.throwIfAborted();
-    } catch (error) {
-      if (error instanceof StoreError || signal.aborted) throw error;
-      log.error({ err: error, repository: name }, "garbage collection failed for a repository");
-      report.failed_repositories.push(name);
-    }
-    signal.throwIfAborted();
+    const hasGarbage = listSteps(deps, first, plan, report).length > 0;
+    if (hasGarbage) while (await deps.locks.update(name, collectSome)) signal.throwIfAborted();
+    if (plan.manifests.length > 0 || findWrongMarks(deps, first).length > 0) await updateDeletedUsage(deps, name);
   }
 
-  #listSteps(name: string, plan: Plan, report: CollectionReport): ((commit: Commit) => Promise<unknown>)[] {
-    const { store, links, log } = this.#deps;
-    // A pull renews the link without the lock.
-    const notPulled = (digest: string): Compare[] => [unchanged(keys.link(name, digest), plan.storedLinks.get(digest))];
-    return [
-      ...plan.expiredTags.map(({ tag, digest, isLast }) => async (commit: Commit) => {
-        const manifest = isLast ? await read(store, keys.manifest(name, digest)) : undefined;
-        const orphaned = manifest === undefined ? [] : [put(manifest.key, { ...manifest.value, orphaned: true })];
-        await commit([remove(keys.tag(name, tag)), ...orphaned], notPulled(digest));
-        log.info({ repository: name, tag, digest }, "a tag has expired");
-        report.expired_tags += 1;
-      }),
-      ...plan.manifests.map(({ digest, record, tags }) => async (commit: Commit) => {
-        await orphanDependents(store, commit, name, digest, record);
-        for (const tag of tags) {
-          await commit([remove(keys.tag(name, tag))], notPulled(digest));
-          report.expired_tags += 1;
-        }
-        await commit(removeManifest(name, digest, record), notPulled(digest));
-        report.deleted_manifests += 1;
-      }),
-      ...plan.tombstones.map((key) => (commit: Commit) => commit([remove(key)])),
-      ...plan.links.map((digest) => async (commit: Commit) => {
-        const link = plan.storedLinks.get(digest);
-        if (link === undefined) return;
-        await links.unlink(commit, digest, link);
-        report.unlinked_blobs += 1;
-      }),
-    ];
+  /** Removes the records of deleted tags or repositories after the undelete window. */
+  async #forgetDeleted(prefix: Key<{ readonly deletion: Deletion }>): Promise<void> {
+    const { store, settings, now } = this.#deps;
+    for await (const record of scan(store, prefix)) {
+      if (record.value.deletion.deletedAt + settings().collection.undeleteWindow >= now()) continue;
+      await store.txn({ compare: [unchanged(record.key, record)], then: [remove(record.key)] });
+    }
   }
 
   /** Schedules the deletion of the blocks that no download and no restore point can need. */
@@ -227,6 +243,11 @@ export class Collector {
       report.released_bytes += value.size;
     }
   }
+}
+
+/** Whether the repository has any content, even if it is deleted. */
+async function isKnown(store: Store, name: string): Promise<boolean> {
+  return (await store.range({ prefix: keys.link(name), limit: 1, keysOnly: true })).entries.length > 0;
 }
 
 /** Includes repositories that have been deleted or have no manifest yet. */

@@ -6,7 +6,7 @@ import { ApiProblem } from "../../../http/problem.ts";
 import { readStreamedBody } from "../../../http/streamed-body.ts";
 import type { Tokens } from "../auth/tokens.ts";
 import type { ArtifactContext } from "../context.ts";
-import { keys, type Reader, type RepositoryRecord } from "../layout.ts";
+import type { Key, Reader } from "../layout.ts";
 import { list, type Listing, type ListOptions } from "../listings.ts";
 import type { Catalog, Condition } from "../catalog.ts";
 import { matchesAny, parseName } from "../input/names.ts";
@@ -71,15 +71,16 @@ export function mayRead({ settings }: RouteDeps, request: FastifyRequest, name: 
 }
 
 /** Lists the repositories that the request may read, without scanning the others. */
-export function listRepositories(
+export function listRepositories<Value>(
   deps: RouteDeps,
   request: FastifyRequest,
   view: Reader,
-  page: Omit<ListOptions<RepositoryRecord>, "within">,
-): Promise<Listing<RepositoryRecord>> {
+  page: Omit<ListOptions<Value>, "within">,
+  prefix: Key<Value>,
+): Promise<Listing<Value>> {
   const own = request.holderLimits?.repositories ?? [];
   const within = own.length === 0 ? ["*"] : [...own, ...deps.settings().publicRepositories];
-  return list(view, keys.repository(), { ...page, within });
+  return list(view, prefix, { ...page, within });
 }
 
 /**

@@ -5,6 +5,7 @@ import { adminRoutes, ownershipRoutes } from "./admin.ts";
 import { collectionRoutes } from "./collection.ts";
 import type { RouteDeps } from "./common.ts";
 import { fileRoutes } from "./files.ts";
+import { imageRoutes } from "./images.ts";
 import { nameRoutes } from "./names.ts";
 import { quotaRoutes } from "./quotas.ts";
 import { registryRoutes } from "./registry.ts";
@@ -12,7 +13,7 @@ import { uploadRoutes } from "./uploads.ts";
 
 /** Each list gets its own scope, with its own body parsers and error format. */
 const scopes = [
-  [acceptJsonFromCurl, nameRoutes, fileRoutes, quotaRoutes, ownershipRoutes, collectionRoutes],
+  [acceptJsonFromCurl, nameRoutes, imageRoutes, fileRoutes, quotaRoutes, ownershipRoutes, collectionRoutes],
   [acceptStreams, uploadRoutes, adminRoutes],
   [registryRoutes],
 ];

@@ -2,12 +2,13 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { duration } from "@quorumkit/schema/internal/kit/duration.ts";
 import { forEachConcurrently } from "../../../common/concurrently.ts";
 import { problemResponses } from "../../../http/problem.ts";
-import { decode, keys, read, type Reader, type VersionRecord } from "../layout.ts";
+import { decode, type Key, keys, read, type Reader } from "../layout.ts";
+import type { DeletedRepositoryRecord, RepositoryRecord, VersionRecord } from "../layout.ts";
 import { findVersion, list, requireRepository } from "../listings.ts";
 import { repositoryNotFound } from "../problems.ts";
+import { getWindowEnd } from "../retention/expiry.ts";
 import {
   authorize,
   deleteConfig,
@@ -20,7 +21,9 @@ import {
 import { base, conditionHeaders, cursorField, limitField, nameField, nameParams, noContent } from "./schemas.ts";
 import {
   type VersionResponse,
+  nextCursor,
   renderVersion,
+  retentionFields,
   tagField,
   tags,
   versionField,
@@ -32,9 +35,8 @@ const problems = problemResponses(400, 403, 404, 503);
 const deleted = { 204: noContent, ...problems };
 export const repository = z.object({
   name: z.string(),
-  updated_at: z.iso.datetime().describe("The time of the last push"),
+  updated_at: z.iso.datetime().describe("The time of the last push, or of the deletion"),
 });
-const cursor = z.string().nullable().describe("The `after` of the next page");
 
 /** The record of a manifest can have 300 KB. */
 const concurrentReads = 32;
@@ -58,17 +60,31 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
         summary: "List repositories",
         querystring: z.strictObject({
           prefix: cursorField.optional(),
+          deleted: z.enum(["true", "false"]).default("false").describe("Lists the recently deleted ones instead"),
           after: cursorField.optional(),
           limit: limitField,
         }),
-        response: { 200: z.object({ repositories: z.array(repository), next: cursor }), ...problemResponses(400, 503) },
+        response: {
+          200: z.object({ repositories: z.array(repository), next: nextCursor }),
+          ...problemResponses(400, 503),
+        },
       },
     },
     async (request, reply) => {
-      const { items, next } = await listRepositories(deps, request, deps.views.open(reply), request.query);
-      const repositories = [...items].map(([name, { updatedAt }]) => ({
+      const prefix: Key<RepositoryRecord | DeletedRepositoryRecord> =
+        request.query.deleted === "true" ? keys.deletedRepository() : keys.repository();
+      const filter = (name: string, record: RepositoryRecord | DeletedRepositoryRecord): boolean =>
+        !("deletion" in record) || deps.now() <= getWindowEnd(name, record.deletion, deps.settings());
+      const { items, next } = await listRepositories(
+        deps,
+        request,
+        deps.views.open(reply),
+        { ...request.query, filter },
+        prefix,
+      );
+      const repositories = [...items].map(([name, record]) => ({
         name,
-        updated_at: new Date(updatedAt).toISOString(),
+        updated_at: new Date("deletion" in record ? record.deletion.deletedAt : record.updatedAt).toISOString(),
       }));
       return { repositories, next };
     },
@@ -177,7 +193,7 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
         summary: "List tags",
         params: nameParams,
         querystring: z.strictObject({ after: cursorField.optional(), limit: limitField }),
-        response: { 200: z.object({ tags: z.array(tagResponse), next: cursor }), ...problems },
+        response: { 200: z.object({ tags: z.array(tagResponse), next: nextCursor }), ...problems },
       },
     },
     async (request, reply) => {
@@ -248,10 +264,7 @@ function retentionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     { config: readConfig(deps), schema: { ...schema, summary: "Get the retention policy" } },
     (request, reply) => describe(views.open(reply), authorize(deps, request, "read")),
   );
-  const body = z.strictObject({
-    keep_versions: z.int().min(1).max(1_000_000).nullish(),
-    max_age: duration({ min: "1s", max: "36500d" }).nullish(),
-  });
+  const body = z.strictObject(retentionFields);
   app.put(
     url,
     {

@@ -9,7 +9,9 @@ import { base, nameParams, tags } from "./schemas.ts";
 const quota = z.object({
   repositories: z.array(z.string()),
   max_bytes: z.int(),
-  used_bytes: z.int().describe("The distinct blobs of these repositories, and their incomplete uploads"),
+  used_bytes: z
+    .int()
+    .describe("The distinct blobs of these repositories without deleted images, and their incomplete uploads"),
 });
 
 export function quotaRoutes(app: FastifyInstance, deps: RouteDeps): void {

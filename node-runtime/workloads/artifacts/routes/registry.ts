@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyReply } from "fastify";
 import { anyPermission } from "../../../http/access/permissions.ts";
 import { reportError } from "../../../http/error-handlers.ts";
 import { ApiProblem, type ProblemCode } from "../../../http/problem.ts";
+import { keys } from "../layout.ts";
 import type { problemCodes } from "../problems.ts";
 import { acceptStreams } from "../../../http/streamed-body.ts";
 import { listRepositories, readConfig, type RouteDeps } from "./common.ts";
@@ -69,7 +70,7 @@ export function registryRoutes(app: FastifyInstance, deps: RouteDeps): void {
     );
   app.get("/v2/_catalog", hidden(config), async (request, reply) => {
     const page = readPage(request);
-    const { items, next } = await listRepositories(deps, request, deps.views.open(reply), page);
+    const { items, next } = await listRepositories(deps, request, deps.views.open(reply), page, keys.repository());
     return sendJson(page.link(reply, "/v2/_catalog", next), { repositories: [...items.keys()] });
   });
   tokenRoutes(app, deps);

@@ -1,5 +1,6 @@
 /** The fields and responses of `/api/v1/artifacts`. */
 import * as z from "zod";
+import { duration } from "@quorumkit/schema/internal/kit/duration.ts";
 import { digestPattern, maxNameLength, namePattern, tagPattern } from "../input/names.ts";
 import type { ManifestRecord, VersionRecord } from "../layout.ts";
 import { isCosignTag } from "../tags.ts";
@@ -28,6 +29,13 @@ export const versionField = z.coerce.number().int().min(1);
 export const limitField = z.coerce.number().int().min(1).max(1_000).default(100);
 export const cursorField = z.string().regex(/^[ -~]{0,255}$/, "must be up to 255 printable ASCII characters");
 export const noContent = z.null().describe("Done");
+
+export const nextCursor = z.string().nullable().describe("The `after` of the next page");
+
+export const retentionFields = {
+  keep_versions: z.int().min(1).max(1_000_000).nullish(),
+  max_age: duration({ min: "1s", max: "36500d" }).nullish(),
+};
 
 export const conditionHeaders = z.looseObject({
   "if-match": z.string().describe("A version number or manifest digest, in quotes").optional(),

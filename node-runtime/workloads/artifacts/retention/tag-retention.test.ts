@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { selectsTag } from "../tags.ts";
-import { findExpiredTags } from "./tag-retention.ts";
+import { type AppliedRule, applyTagRules } from "./tag-retention.ts";
 
 const day = 86_400_000;
 const use = (tag: string, pushed: number, pulled = pushed) => ({
@@ -13,8 +13,11 @@ const use = (tag: string, pushed: number, pulled = pushed) => ({
 const [a, b, c, d] = [use("a", 1, 9), use("b", 2), use("c", 7), use("d", 8)];
 
 test("a tag expires unless an option of a rule that matches it keeps it", () => {
-  const expired = (...rules: Parameters<typeof findExpiredTags>[0]) =>
-    [...findExpiredTags(rules, 10 * day)].sort().join("");
+  const expired = (...rules: Omit<AppliedRule, "rule" | "path">[]) =>
+    [...applyTagRules(rules.map((rule) => ({ ...rule, rule: "tags", path: "a rule" })))]
+      .flatMap(([tag, { until }]) => (until < 10 * day ? [tag] : []))
+      .sort()
+      .join("");
   const matches = [d, b, a, c];
   assert.equal(expired(), "");
   assert.equal(expired({ matches, keepLast: 1 }), "abc");
