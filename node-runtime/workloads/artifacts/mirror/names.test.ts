@@ -14,7 +14,7 @@ test("a name stands for a cached repository through its prefix, ns or unprefixed
     ["team/app", "ghcr.io:5000", "ghcr.io-5000/team/app"],
     ["ghcr.io-5000/team/app", undefined, "ghcr.io-5000/team/app"],
     ["library/alpine", undefined, "docker.io/library/alpine"],
-    ["library/alpine", "unknown.test", "library/alpine"],
+    ["library/alpine", "own.test", "library/alpine"],
   ] as const) {
     assert.equal(resolveName(parsed, name, namespace), expected);
   }

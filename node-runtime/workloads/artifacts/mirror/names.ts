@@ -10,7 +10,7 @@ export function findUpstream(
   return upstreams?.find((upstream) => name.startsWith(getCachePrefix(upstream)));
 }
 
-/** @param namespace the parameter `ns`, which containerd sends to a mirror. One without an upstream is ignored */
+/** @param namespace the parameter `ns`, which containerd sends to a mirror. See {@link isForeignNamespace} */
 export function resolveName(
   upstreams: readonly UpstreamOptions[] | undefined,
   name: string,
@@ -22,6 +22,20 @@ export function resolveName(
       ? undefined
       : upstreams?.find(({ unprefixedRepositories = [] }) => matchesAny(unprefixedRepositories, name)));
   return upstream === undefined ? name : getCachePrefix(upstream) + name;
+}
+
+/**
+ * Whether `ns` names a registry that is neither an upstream nor this one. A local image must not be served under its name.
+ * @param ownHosts the names of this registry. Their ports do not count, because a proxy may change them
+ */
+export function isForeignNamespace(
+  upstreams: readonly UpstreamOptions[] | undefined,
+  namespace: unknown,
+  ownHosts: readonly string[],
+): boolean {
+  if (namespace === undefined || upstreams?.some(({ registry }) => registry === namespace) === true) return false;
+  const dropPort = (host: string): string => host.replace(/:\d+$/, "").toLowerCase();
+  return typeof namespace !== "string" || !ownHosts.map(dropPort).includes(dropPort(namespace));
 }
 
 /** Returns a cached repository's name in its upstream. Docker Hub's official images are in `library`. */

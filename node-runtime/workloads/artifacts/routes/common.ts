@@ -9,13 +9,13 @@ import type { ArtifactContext } from "../context.ts";
 import type { Key, Reader } from "../layout.ts";
 import { list, type Listing, type ListOptions } from "../listings.ts";
 import type { Catalog, Condition } from "../catalog.ts";
-import { matchesAny, parseName } from "../input/names.ts";
+import { matchesAny, parseName, quote } from "../input/names.ts";
 import type { Links } from "../links.ts";
 import type { Collector } from "../maintenance/collector.ts";
 import type { PushLeases } from "../maintenance/push-leases.ts";
 import type { Scrubber } from "../maintenance/scrubber.ts";
 import type { Mirror } from "../mirror/mirror.ts";
-import { findUpstream, resolveName } from "../mirror/names.ts";
+import { findUpstream, isForeignNamespace, resolveName } from "../mirror/names.ts";
 import { artifactProblem } from "../problems.ts";
 import type { ReadViews } from "../read-view.ts";
 import type { UrlSigner } from "../signed-urls.ts";
@@ -89,6 +89,7 @@ export function listRepositories<Value>(
  */
 export function authorize(deps: RouteDeps, request: FastifyRequest, action: "read" | "write"): string {
   const name = parseName(getRepository(deps, request) ?? "");
+  if (action === "read") requireKnownNamespace(deps, request);
   const upstream = findUpstream(deps.settings().upstreams, name);
   if (
     upstream !== undefined &&
@@ -101,6 +102,18 @@ export function authorize(deps: RouteDeps, request: FastifyRequest, action: "rea
   if (action === "read" ? mayRead(deps, request, name) : isWithinLimits(request, name)) return name;
   const allowed = request.holderLimits?.repositories.join(", ");
   throw new ApiProblem("forbidden", `this credential is only for the repositories ${allowed}`);
+}
+
+/** @throws ApiProblem if a client uses this registry as the mirror of one that is no upstream */
+function requireKnownNamespace({ settings }: RouteDeps, { query, headers }: FastifyRequest): void {
+  const { ns } = query as { ns?: unknown };
+  if (ns === undefined) return;
+  const { upstreams, externalUrl } = settings();
+  const origins = [externalUrl, headers["x-quorumkit-origin"], `http://${headers.host ?? ""}`];
+  const ownHosts = origins.flatMap((origin) => URL.parse(String(origin))?.host ?? []);
+  if (!isForeignNamespace(upstreams, ns, ownHosts)) return;
+  const detail = `the registry ${quote(ns)} is neither in artifacts.upstreams nor the host of artifacts.external_url`;
+  throw artifactProblem("repository-not-found", detail);
 }
 
 export function readCondition<Tag extends string | undefined>(
