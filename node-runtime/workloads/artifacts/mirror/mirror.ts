@@ -9,13 +9,15 @@ import type { Catalog } from "../catalog.ts";
 import type { ArtifactContext } from "../context.ts";
 import { parseManifest } from "../input/manifest.ts";
 import { algorithmOf, isDigest, matchesAny } from "../input/names.ts";
-import { keys, read } from "../layout.ts";
+import { keys, read, type Reason, type TagRecord } from "../layout.ts";
 import type { PushLeases } from "../maintenance/push-leases.ts";
 import { artifactProblem, blobNotFound, hasCode, manifestNotFound } from "../problems.ts";
 import type { ReadView } from "../read-view.ts";
 import { digestOf, type Uploads } from "../uploads.ts";
 import { BlobFill } from "./blob-fill.ts";
+import { findMissing, type Missing } from "./completeness.ts";
 import { findUpstream, getRemoteName } from "./names.ts";
+import { share, withDeadline } from "./sharing.ts";
 import { UpstreamClient, type UpstreamResponse } from "./upstream-client.ts";
 
 interface MirrorDeps extends ArtifactContext {
@@ -37,9 +39,12 @@ export interface Source {
 const timeouts = { cached: 5_000, uncached: 25_000 };
 /** After a failure, cached tags are served without asking for this long. */
 const holdOffMilliseconds = 10_000;
+/** A tag that the upstream lacks is not requested again for this long, or for `tag_ttl` if that is shorter. */
+const missingTagMilliseconds = 10_000;
 /** A fill continues after its clients have left, so nothing else limits their number. */
 const maxFills = 128;
 const unconditional = { ifMatch: undefined, ifNoneMatch: undefined, tag: undefined };
+const deletedUpstream: Reason = { rule: "upstreams", detail: "the upstream has deleted it" };
 
 export class Mirror {
   readonly #deps: MirrorDeps;
@@ -48,6 +53,8 @@ export class Mirror {
   readonly #failedAt = new WeakMap<UpstreamClient, number>();
   /** When each tag was last confirmed, by its key. */
   readonly #checkedAt = new LRUCache<string, number>({ max: 10_000 });
+  /** When the upstream last responded that it lacks a tag, by the tag's key. */
+  readonly #missingAt = new LRUCache<string, number>({ max: 10_000 });
   /** Concurrent pulls share one fetch. */
   readonly #manifests = new Map<string, Promise<void>>();
   readonly #fills = new Map<string, Promise<BlobFill>>();
@@ -87,26 +94,73 @@ export class Mirror {
   /**
    * Fetches a manifest unless the cache has a current one. If that fails, a cached one is served as stale.
    * @param reference a valid tag or digest
+   * @returns the digest to serve
    * @throws ApiProblem, StoreError
    */
-  async ensureManifest(view: ReadView, source: Source, reference: string): Promise<void> {
+  async ensureManifest(view: ReadView, source: Source, reference: string): Promise<string> {
+    if (!reference.includes(":")) return this.#resolveTag(view, source, reference);
+    if ((await view.get(keys.manifest(source.name, reference))) === null) {
+      await this.#withFallback(view, source, false, () => this.fetchByDigest(source, reference));
+    }
+    return reference;
+  }
+
+  async #resolveTag(view: ReadView, source: Source, reference: string): Promise<string> {
     const { name, client } = source;
-    const key: string = isDigest(reference) ? keys.manifest(name, reference) : keys.tag(name, reference);
-    const cached = await read<{ digest?: string }>(view, key);
-    const checkedAt = isDigest(reference) ? Infinity : (this.#checkedAt.get(key) ?? -Infinity);
-    if (cached !== undefined && performance.now() - checkedAt < parseDuration(client.options.tagTtl)) return;
-    const fetch = async (): Promise<void> => {
-      await this.#fetchManifest(source, reference, cached?.value.digest);
-      this.#checkedAt.set(key, performance.now());
+    const key = keys.tag(name, reference);
+    const ttl = parseDuration(client.options.tagTtl);
+    const getAge = (times: LRUCache<string, number>): number => performance.now() - (times.get(key) ?? -Infinity);
+    let cached = (await read(view, key))?.value;
+    if (cached === undefined && getAge(this.#missingAt) < Math.min(ttl, missingTagMilliseconds)) {
+      throw manifestNotFound(name, `manifest ${reference}`);
+    }
+    if (cached === undefined || getAge(this.#checkedAt) >= ttl) {
+      const fetch = async (): Promise<void> => {
+        await this.#fetchManifest(source, reference, cached);
+        this.#checkedAt.set(key, performance.now());
+      };
+      await this.#withFallback(view, source, cached !== undefined, () => share(this.#manifests, key, fetch));
+      cached = (await read(view, key))?.value;
+    }
+    if (cached === undefined) throw manifestNotFound(name, `manifest ${reference}`);
+    return this.#chooseImage(view, source, reference, cached);
+  }
+
+  /** Until the cache has a moved tag's new image, it serves that only if the upstream delivers the next missing part. */
+  async #chooseImage(view: ReadView, source: Source, tag: string, target: TagRecord): Promise<string> {
+    const { digest, fallback } = target;
+    if (fallback === undefined) return digest;
+    const findNext = (): Promise<Missing | undefined> =>
+      findMissing({ ...this.#deps, store: view }, source.name, digest, fallback);
+    // If the previous image cannot be read, it is no use either.
+    const first = await findNext().catch(() => null);
+    // If this fails, the next pull repeats it.
+    if (first === undefined && !view.isStale) {
+      await this.#deps.catalog.dropFallback(source.name, tag, digest).catch(() => undefined);
+    }
+    if (!first) return digest;
+    const fetchNext = async (missing: Missing | undefined): Promise<true> => {
+      if (missing?.kind === "manifest") {
+        await this.fetchByDigest(source, missing.digest);
+        return fetchNext(await findNext());
+      }
+      if (missing !== undefined) await this.fillBlob(source, missing.digest);
+      return true;
     };
-    await this.#withFallback(view, source, cached !== undefined, () => share(this.#manifests, key, fetch));
+    const probe = (): Promise<true> =>
+      withDeadline(fetchNext(first), AbortSignal.timeout(timeouts.cached)).catch((error: unknown) => {
+        // The tag exists, even if the upstream lacks a part of its image.
+        if (error instanceof ApiProblem && !isNotFound(error)) throw error;
+        throw source.client.fail(`cannot deliver ${digest}`, error);
+      });
+    return (await this.#withFallback(view, source, true, probe)) ? digest : fallback;
   }
 
   /**
-   * Fetches a cached manifest again, because its content is lost.
+   * Fetches a manifest that the cache lacks, or whose content is lost.
    * @throws ApiProblem, StoreError
    */
-  async repairManifest(source: Source, digest: string): Promise<void> {
+  async fetchByDigest(source: Source, digest: string): Promise<void> {
     const key = keys.manifest(source.name, digest);
     await share(this.#manifests, key, () => this.#fetchManifest(source, digest, undefined));
   }
@@ -206,20 +260,29 @@ export class Mirror {
     });
   }
 
-  /** @param cached the digest that the tag has in the cache */
-  async #fetchManifest({ name, remote, client }: Source, reference: string, cached: string | undefined): Promise<void> {
-    const { catalog, metrics } = this.#deps;
+  /** @param cached the tag in the cache */
+  async #fetchManifest(
+    { name, remote, client }: Source,
+    reference: string,
+    cached: TagRecord | undefined,
+  ): Promise<void> {
+    const { catalog, metrics, log } = this.#deps;
     const signal = AbortSignal.timeout(cached === undefined ? timeouts.uncached : timeouts.cached);
     const send = (method: "GET" | "HEAD"): Promise<UpstreamResponse | undefined> =>
       client.send(method, remote, `manifests/${reference}`, signal, method === "GET" && cached !== undefined);
     // Docker Hub does not count a HEAD against its pull limit.
     const head = cached === undefined ? undefined : await send("HEAD");
     await head?.body.dump();
-    if (head !== undefined && head.headers["docker-content-digest"] === cached) return;
+    if (head !== undefined && head.headers["docker-content-digest"] === cached?.digest) return;
     const response = await send("GET");
     if (response === undefined) {
       // An outage must not bring back a tag that the upstream has deleted.
-      if (cached !== undefined) await catalog.deleteTag(name, { ...unconditional, tag: reference });
+      if (cached !== undefined) {
+        await catalog.deleteTag(name, { ...unconditional, tag: reference }, deletedUpstream);
+        const { rule, detail: reason } = deletedUpstream;
+        log.info({ repository: name, tag: reference, digest: cached.digest, rule, reason }, "a tag has expired");
+      }
+      if (!isDigest(reference)) this.#missingAt.set(keys.tag(name, reference), performance.now());
       throw manifestNotFound(name, `manifest ${reference}`);
     }
     const bytes = await client.readDocument(response);
@@ -229,8 +292,16 @@ export class Mirror {
     const manifest = parseManifest(bytes, response.headers["content-type"]?.toString());
     const tags = isDigest(reference) ? [] : [reference];
     const push = { bytes, manifest, digest, tags, condition: unconditional, author: null, isCache: true } as const;
-    await this.#deps.pushes.hold(name, () => catalog.push(name, push));
+    const fallback = cached && (await this.#findFallback(name, cached));
+    await this.#deps.pushes.hold(name, () => catalog.push(name, { ...push, fallback }));
     metrics.upstreamFetches.stored.inc();
+  }
+
+  /** Returns the newest image of a tag that clients could pull. The tag may move again before its image is cached. */
+  async #findFallback(name: string, { digest, fallback }: TagRecord): Promise<string> {
+    if (fallback === undefined) return digest;
+    const missing = await findMissing(this.#deps, name, digest, fallback).catch(() => undefined);
+    return missing === undefined ? digest : fallback;
   }
 
   /** @returns undefined if the cache must do; the response is then marked as stale */
@@ -267,10 +338,4 @@ function isNotFound(error: unknown): boolean {
 
 function getLength({ headers }: UpstreamResponse): number | undefined {
   return headers["content-length"] === undefined ? undefined : Number(headers["content-length"]);
-}
-
-function share(running: Map<string, Promise<void>>, key: string, work: () => Promise<void>): Promise<void> {
-  const result = running.get(key) ?? work().finally(() => running.delete(key));
-  running.set(key, result);
-  return result;
 }

@@ -9,6 +9,7 @@ import { createAgent, type NetworkSettings, request } from "../../../common/conn
 import { ApiProblem } from "../../../http/problem.ts";
 import { imageIndexType, imageManifestType, maxManifestBytes } from "../input/manifest.ts";
 import { artifactProblem } from "../problems.ts";
+import { share, withDeadline } from "./sharing.ts";
 
 export type UpstreamResponse = Dispatcher.ResponseData;
 type Method = "GET" | "HEAD";
@@ -23,6 +24,7 @@ const accept = [
 const maxRedirects = 5;
 /** The token specification's default. */
 const defaultTokenSeconds = 60;
+const loginMilliseconds = 25_000;
 
 export class UpstreamClient {
   readonly options: UpstreamOptions;
@@ -30,6 +32,8 @@ export class UpstreamClient {
   readonly #agent: Agent;
   /** The `Authorization` header for each repository. */
   readonly #authorizations = new LRUCache<string, string>({ max: 1_000, ttl: defaultTokenSeconds * 1000 });
+  /** The running token requests, by repository. */
+  readonly #logins = new Map<string, Promise<string | undefined>>();
 
   constructor(options: UpstreamOptions, network: NetworkSettings) {
     const { caCertificate } = options;
@@ -62,14 +66,17 @@ export class UpstreamClient {
   ): Promise<UpstreamResponse | undefined> {
     const url = new URL(`${this.#url}/v2/${repository}/${path}`);
     try {
-      let { response, from } = await this.#follow(method, url, this.#authorizations.get(repository), signal);
+      const sent = this.#authorizations.get(repository);
+      let { response, from } = await this.#follow(method, url, sent, signal);
       if (response.statusCode === 401 && from.origin === url.origin) {
         await response.body.dump();
-        const authorization = await this.#authenticate(
-          String(response.headers["www-authenticate"]),
-          repository,
-          signal,
-        );
+        const challenge = String(response.headers["www-authenticate"]);
+        const logIn = (): Promise<string | undefined> =>
+          this.#authenticate(challenge, repository, AbortSignal.timeout(loginMilliseconds));
+        // A concurrent request may have received a new token meanwhile.
+        const known = this.#authorizations.get(repository) ?? sent;
+        const authorization =
+          known === sent ? await withDeadline(share(this.#logins, repository, logIn), signal) : known;
         ({ response, from } = await this.#follow(method, url, authorization, signal));
       }
       if (response.statusCode === 200) return response;

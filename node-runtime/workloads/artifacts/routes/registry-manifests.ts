@@ -28,15 +28,15 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const view = views.open(reply);
       const notFound = (): ApiProblem => manifestNotFound(name, `manifest ${reference.slice(0, 200)}`);
       const source = isTag(reference) || isDigest(reference) ? await mirror.find(view, name) : undefined;
-      if (source !== undefined) await mirror.ensureManifest(view, source, reference);
-      const tag = isTag(reference) ? await read(view, keys.tag(name, reference)) : undefined;
-      const digest = reference.includes(":") ? parseDigest(reference) : tag?.value.digest;
+      const chosen = source && (await mirror.ensureManifest(view, source, reference));
+      const tag = chosen === undefined && isTag(reference) ? await read(view, keys.tag(name, reference)) : undefined;
+      const digest = reference.includes(":") ? parseDigest(reference) : (chosen ?? tag?.value.digest);
       const manifest = digest === undefined ? undefined : await read(view, keys.manifest(name, digest));
       if (digest === undefined || manifest === undefined) throw notFound();
       if (!(await links.recordPull(view, name, digest))) throw notFound();
       const { mediaType, size, class: dataClass } = manifest.value;
       if (await deps.lostBlobs.includes(view, digest, dataClass)) {
-        if (source !== undefined) await mirror.repairManifest(source, digest);
+        if (source !== undefined) await mirror.fetchByDigest(source, digest);
         // Some clients do not push a manifest whose HEAD succeeds. For a lost one, the push is the repair.
         else if (request.method === "HEAD") throw notFound();
       }
