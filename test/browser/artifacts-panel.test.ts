@@ -96,3 +96,28 @@ test("shows what a credential may read, and a download command that works", asyn
   assert.equal((await page.content()).includes("team-a/report"), false);
   await page.context().close();
 });
+
+test("shows when images expire and why, and undeletes a tag of a deleted repository", async () => {
+  const retention = { max_age: "7d", tags: [{ repositories: ["*"], tags: ["pr-*"], keep_pushed_within: "14d" }] };
+  await using node = await startNode({ system: "maif", artifacts: { retention } });
+  for (const [index, tag] of ["prod", "prod", "pr-1", "old"].entries())
+    await push(node.url, `app?tag=${tag}`, `${index}`);
+  await push(node.url, "gone?tag=v1", "content");
+  await fetch(`${node.url}/api/v1/artifacts/app?version=1`);
+  for (const path of ["app/-/versions/4", "gone"])
+    await fetch(`${node.url}/api/v1/artifacts/${path}`, { method: "DELETE" });
+  const { page, problems } = await openPage(browser, node.url);
+  await page.getByRole("button", { name: "app", exact: true }).click();
+  await page.locator("#image-list tr", { hasText: /pr-1 until .*tags pushed within 14d/ }).waitFor();
+  await page.locator("#deleted-list tr", { hasText: /tag old.*a client has deleted it/ }).waitFor();
+  await page.getByLabel("Only untagged").check();
+  await page.locator("#image-list tbody tr:only-child", { hasText: /untagged.*max_age keeps it for 7d/ }).waitFor();
+
+  await page.getByLabel("Recently deleted").check();
+  await page.getByRole("button", { name: "gone" }).click();
+  await page.getByRole("button", { name: "Undelete tag v1" }).click();
+  await page.getByText("Undeleted the tag v1.").waitFor();
+  assert.equal(await (await fetch(`${node.url}/api/v1/artifacts/gone?tag=v1`)).text(), "content");
+  assert.deepEqual(problems, []);
+  await page.context().close();
+});

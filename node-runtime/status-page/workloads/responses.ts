@@ -1,5 +1,6 @@
 /** The types of the responses that the workloads' panels read. The browser never loads this file. */
 import type { z } from "zod";
+import type { deletedResponse, imageResponse } from "../../workloads/artifacts/routes/image-lists.ts";
 import type { repository } from "../../workloads/artifacts/routes/names.ts";
 import type { versionResponse } from "../../workloads/artifacts/routes/schemas.ts";
 import type * as inference from "../../workloads/inference/routes.ts";
@@ -39,6 +40,8 @@ export interface SearchResults {
 
 export type Repository = z.output<typeof repository>;
 export type ArtifactVersion = z.output<typeof versionResponse>;
+export type ArtifactImage = z.output<typeof imageResponse>;
+export type DeletedArtifact = z.output<typeof deletedResponse>;
 
 export interface ArtifactTag {
   tag: string;

@@ -1,8 +1,9 @@
-/** The panel of the `artifacts` workload: repositories, and the tags and versions of the selected one. */
+/** The panel of the `artifacts` workload: repositories, and the tags, versions and retention of the selected one. */
 import { age, button, byId, setText, table } from "../../dom.js";
 import { formatBytes, formatCount } from "../../format.js";
 import { PagedList } from "../../paged-list.js";
 import { loadRepository, selectRepository } from "./repository.js";
+import { refreshRetention, selectRetention } from "./retention.js";
 
 /** @import { Activity, Repository } from "../responses.ts" */
 
@@ -19,6 +20,7 @@ const repositories = new PagedList({
   reload: () => void loadRepositories(),
 });
 const filter = byId("repository-prefix", HTMLInputElement);
+const showsDeleted = byId("repository-deleted", HTMLInputElement);
 
 /** @type {import("../index.js").WorkloadPanel} */
 export const artifactsPanel = {
@@ -27,7 +29,7 @@ export const artifactsPanel = {
   async refresh({ health }) {
     if (health !== undefined && health.activity.repositories === undefined) return false;
     setText(byId("artifact-totals"), health === undefined ? "" : formatTotals(health.activity));
-    await Promise.all([loadRepositories(), loadRepository()]);
+    await Promise.all([loadRepositories(), loadRepository(), refreshRetention()]);
     return true;
   },
   clear() {
@@ -37,6 +39,10 @@ export const artifactsPanel = {
 };
 
 filter.addEventListener("input", () => repositories.rewind());
+showsDeleted.addEventListener("change", () => {
+  select(undefined);
+  repositories.rewind();
+});
 
 /** @param {Activity} activity */
 function formatTotals({ repositories: count = 0, blobs = 0, stored_bytes: bytes = 0, uploads = 0 }) {
@@ -49,13 +55,17 @@ function formatTotals({ repositories: count = 0, blobs = 0, stored_bytes: bytes 
 }
 
 function loadRepositories() {
-  return repositories.load("/api/v1/artifacts", { prefix: filter.value.trim() });
+  return repositories.load("/api/v1/artifacts", {
+    prefix: filter.value.trim(),
+    deleted: showsDeleted.checked ? "true" : "",
+  });
 }
 
 /** @param {string | undefined} name */
 function select(name) {
   selected = name;
-  selectRepository(name);
+  selectRepository(showsDeleted.checked ? undefined : name);
+  selectRetention(name, showsDeleted.checked);
   for (const link of byId("repository-list").querySelectorAll("button"))
     link.ariaPressed = String(link.textContent === name);
 }
