@@ -153,7 +153,7 @@ test("tokens of one member work on the others, also without a quorum", async (t)
   });
 });
 
-test("a quota counts distinct blobs and open uploads, also of concurrent pushes, until they are collected", async (t) => {
+test("a quota counts distinct blobs and open uploads, also of concurrent pushes, until they are deleted", async (t) => {
   const quotas = [{ repositories: ["team/*"], max_size: "4Mi" }];
   const { client, skipHours, collect } = await startClockedNode(t, { quotas, block_size: "64Ki" });
   const used = async () =>

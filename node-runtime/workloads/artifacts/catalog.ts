@@ -6,16 +6,15 @@ import type { ArtifactContext } from "./context.ts";
 import type { BlobRef } from "./content.ts";
 import type { ParsedManifest, Reference } from "./input/manifest.ts";
 import { algorithmOf, matchesAny } from "./input/names.ts";
-import { decode, keys, type ManifestRecord, put, read, type Reader, remove, removeAll, scan } from "./layout.ts";
-import type { Deletion, Reason, RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
-import { readAll, wholeRepository } from "./layout.ts";
+import { decode, keys, put, read, readAll, remove, removeAll, scan, wholeRepository } from "./layout.ts";
+import type { Deletion, ManifestRecord, Reader, Reason, RetentionPolicy, TagRecord, VersionRecord } from "./layout.ts";
 import type { Links } from "./links.ts";
 import type { PushLeases } from "./maintenance/push-leases.ts";
 import { orphan, orphanDependents, removeManifest, removeTag, writeTombstone } from "./manifest-removal.ts";
-import { reviveDeleted, updateDeletedUsage } from "./retention/deleted-usage.ts";
-import { type Commit, commitInBatches, maxBatchOperations } from "./transactions.ts";
 import { artifactProblem, blobNotFound, manifestNotFound, repositoryNotFound } from "./problems.ts";
+import { reviveDeleted, updateDeletedUsage } from "./retention/deleted-usage.ts";
 import { attaches, isAttachment, isCosignTag, noVersion, selectsTag, subjectOfTag } from "./tags.ts";
+import { type Commit, commitInBatches, maxBatchOperations } from "./transactions.ts";
 import { digestOf, type Uploads } from "./uploads.ts";
 
 interface CatalogDeps extends ArtifactContext {
@@ -56,7 +55,6 @@ export interface Pushed {
   readonly version: VersionRecord | undefined;
 }
 
-/** Leaves room in a transaction for the lock, the fence and the manifest's own keys. */
 export const maxTagsPerTransaction: number = maxBatchOperations;
 const concurrentReads = 32;
 const requested: Reason = { rule: "request", detail: "a client has deleted it" };

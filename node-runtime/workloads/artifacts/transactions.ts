@@ -39,7 +39,7 @@ export async function transact<Result>(
   throw contended();
 }
 
-/** These leave room in a transaction for the lock and the fence. */
+/** These leave room in a transaction for the lock, the fence and a manifest's own keys. */
 export const maxBatchOperations = 100;
 const maxBatchCharacters = 256 * 1024;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { base, startClockedNode } from "../../../test/artifacts/clocked-node.ts";
-import { Client, digestOf, indexType, mebibyte, sign } from "../../../test/artifacts/support.ts";
+import { Client, digestOf, indexType, manifestType, mebibyte, sign } from "../../../test/artifacts/support.ts";
 
 const day = 24;
 const garbage_collection = { enabled: false, undelete_window: "7d" };
@@ -135,4 +135,18 @@ test("it needs the permissions to push and to delete in the repository", async (
   await owner.expect(204, "DELETE", `${base}/app`);
   for (const client of clients) await client.expect(403, "POST", undelete, { tag: "v1" });
   await owner.expect(200, "POST", undelete, { tag: "v1" });
+});
+
+test("an image with more tags than one transaction takes can lose them all, and get them back", async (t) => {
+  const { client, listTags } = await startClockedNode(t);
+  const tags = Array.from({ length: 100 }, (_, index) => `t${index}`);
+  for (const tag of tags) await client.pushManifest("app", tag, { layers: [], annotations: { tag } });
+  const bytes = Buffer.from('{"schemaVersion":2,"layers":[]}');
+  const path = `/v2/app/manifests/${digestOf(bytes)}`;
+  await client.expect(201, "PUT", `${path}?tag=${tags.join("&tag=")}`, bytes, { "content-type": manifestType });
+  for (const deleted of [path, `${base}/app`]) {
+    assert.ok((await client.send("DELETE", deleted)).status < 300);
+    await client.expect(200, "POST", undelete, { digest: digestOf(bytes) });
+    assert.deepEqual(await listTags("app"), tags.toSorted());
+  }
 });

@@ -83,11 +83,8 @@ export function undelete(deps: Deps, name: string, target: UndeleteTarget): Prom
     const result = { digest, version, tags: [...selection.tags.keys()], skippedTags: selection.skippedTags };
     if (groups.length === 0) return result;
     const needed = new Set([...selection.manifests].flatMap(([each, { references }]) => [each, ...references]));
-    await deps.links.revive(
-      commit,
-      name,
-      [...state.links].filter(([each]) => needed.has(each)),
-    );
+    const links = [...state.links].filter(([each]) => needed.has(each));
+    await deps.links.revive(commit, name, links);
     await commitInBatches(commit, groups);
     deps.log.info({ repository: name, digest, tags: result.tags }, "an image was undeleted");
     return result;
