@@ -29,6 +29,7 @@ import { consensusRoutes } from "./consensus.ts";
 import { debugRoutes } from "./debug.ts";
 import { type AppDeps, getAdminContext } from "./deps.ts";
 import { registerRequestHooks } from "./request-hooks.ts";
+import { deletionPauseRoutes } from "./deletion-pause.ts";
 import { eventRoutes } from "./events.ts";
 import { faultToleranceRoutes } from "./fault-tolerance.ts";
 import { healthRoutes } from "./health.ts";
@@ -65,6 +66,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
       statusPageRoutes,
       readOnlyRoutes,
       dataDigestRoutes,
+      deletionPauseRoutes,
     ],
     (scope, { formation }) => {
       formationRoutes(scope, formation);

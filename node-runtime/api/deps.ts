@@ -20,6 +20,7 @@ import type { AuditLog } from "../http/audit-log.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
 import type { BackupService } from "../backup/service.ts";
 import type { Cluster, ClusterHandle } from "../cluster/cluster.ts";
+import type { DeletionPause } from "../cluster/deletion-pause.ts";
 import type { ReadOnlyMode } from "../cluster/read-only-mode.ts";
 import { SingleNodeCluster } from "../cluster/single-node-cluster.ts";
 import type { NodeCredentials } from "../cluster/credential-rotation/credential-rotator.ts";
@@ -66,6 +67,7 @@ export interface AppDeps {
   /** The view of the store that clients use. It rejects writes in a standby region, and in read-only mode. */
   clientStore: Store;
   readOnly: ReadOnlyMode;
+  deletionPause: DeletionPause;
   slot: WorkloadSlot;
   workloadModules: readonly WorkloadModule[];
   meter: RequestMeter;

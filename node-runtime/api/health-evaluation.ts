@@ -5,6 +5,7 @@ import type { BackupService } from "../backup/service.ts";
 import { type BackupStatus, readBackupStatus } from "../backup/status.ts";
 import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
+import type { DeletionPause } from "../cluster/deletion-pause.ts";
 import { redundancyCheck } from "../cluster/membership/member-views.ts";
 import type { ReadOnlyMode } from "../cluster/read-only-mode.ts";
 import { type LiveConfig, getRedactedReloadError } from "../config/live-config.ts";
@@ -26,6 +27,7 @@ interface HealthSources {
   config: LiveConfig;
   backups: Pick<BackupService, "describeLag">;
   readOnly: Pick<ReadOnlyMode, "health">;
+  deletionPause: Pick<DeletionPause, "health">;
   /** Undefined with the embedded engine. */
   cluster?: ClusterHandle | undefined;
   certificates: Pick<CertificateSet, "health">;
@@ -74,6 +76,12 @@ async function runClusterChecks(sources: HealthSources): Promise<HealthCheck[]> 
   return [...sources.readOnly.health(), ...(await backupCheck(sources))];
 }
 
+/** The store's own check reports a failure to read it. */
+async function checkDeletionPause({ store, deletionPause }: HealthSources): Promise<HealthCheck[]> {
+  if (store.opened === undefined) return [];
+  return withTimeout(deletionPause.health(), checkTimeoutMs).catch(() => []);
+}
+
 function collectReasons(checks: readonly HealthCheck[]): string[] {
   return checks.flatMap(({ reason }) => reason ?? []);
 }
@@ -117,6 +125,7 @@ export async function evaluateLiveness(
   const { state, loop } = sources;
   const fatal: string[] = [];
   const warnings: string[] = [];
+  const notices: string[] = [];
   if (loop.stuck) {
     const peers = getPeerProblems(sources.config.current.node.id, sources.cluster?.current?.nodes() ?? []);
     (isShared([slow], peers) ? warnings : fatal).push(
@@ -131,7 +140,9 @@ export async function evaluateLiveness(
       const reason = unhealthyReason(probe.status);
       const closed = probe.status.lastError?.code === "store_closed";
       if (reason !== undefined) (closed ? fatal : warnings).push(reason);
-      warnings.push(...collectReasons(await runClusterChecks(sources)));
+      const [limitations, pause] = await Promise.all([runClusterChecks(sources), checkDeletionPause(sources)]);
+      warnings.push(...collectReasons(limitations));
+      notices.push(...collectReasons(pause));
     }
     const { reason: clock } = checkClock(sources);
     if (clock !== undefined) warnings.push(clock);
@@ -142,7 +153,7 @@ export async function evaluateLiveness(
   return {
     alive,
     status: alive ? (warnings.length === 0 ? "healthy" : "degraded") : "unhealthy",
-    reasons: [...fatal, ...warnings],
+    reasons: [...fatal, ...warnings, ...notices],
   };
 }
 
@@ -162,7 +173,7 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   } else {
     checks.push({ name: "config", status: "healthy", details: { generation: config.generation } });
   }
-  checks.push(...(await runClusterChecks(sources)));
+  checks.push(...(await Promise.all([runClusterChecks(sources), checkDeletionPause(sources)])).flat());
   const certificates = sources.certificates.health();
   if (certificates !== undefined) checks.push(certificates);
   const quorum = sources.cluster?.current?.quorumCheck();

@@ -1,6 +1,7 @@
 /** A node's backup and checkpoint service. A startup phase starts it, and the API calls it. */
 import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
+import type { DeletionPauseView } from "../cluster/deletion-pause.ts";
 import type { PeerClient } from "../cluster/peer-auth/peer-client.ts";
 import { getNextRunTime } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
@@ -33,6 +34,7 @@ interface BackupServiceOptions {
   config: Pick<LiveConfig, "current" | "joinToken" | "subscribe">;
   cluster: () => Cluster;
   store: Pick<Store, "get" | "range" | "txn">;
+  deletionPause: DeletionPauseView;
   managedFiles?: ManagedFiles | undefined;
   /** Counts a failure for the metrics. */
   count: (operation: BackupOperation) => void;
@@ -83,12 +85,13 @@ export class BackupService {
 
   /** Requires an open store. Does not wait, because unreachable backup storage must not block startup. */
   start(source: StateSource): void {
-    const { identity, config, store, drill, log, now } = this.#options;
+    const { identity, config, store, deletionPause, drill, log, now } = this.#options;
     const { cluster, system, nodeId, version } = identity;
     const common = {
       config: () => config.current,
       source,
       store,
+      deletionPause,
       author: {
         cluster,
         system,

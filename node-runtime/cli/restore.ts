@@ -11,6 +11,7 @@ import { restoreData, type RestoreReport } from "../backup/restore/restore-data.
 import { openSource } from "../backup/restore/source.ts";
 import type { RestoreRequest, StateEntry } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
+import { describePause } from "../cluster/deletion-pause.ts";
 import { getErrorDetail } from "../cluster/node-api-client.ts";
 import { requestNode } from "../cluster/local-node-client.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../common/command-output.ts";
@@ -122,6 +123,7 @@ function toRestoreDocument(
     revision: built.revision,
     revision_before: point.revision,
     ...Object.fromEntries(notices.map(({ field, keys }) => [field, keys])),
+    deletion_paused_until: built.deletionPausedUntil.toISOString(),
     engine,
     data_directory: dataDirectory,
     replaced,
@@ -145,6 +147,7 @@ function formatRestoreReport(
     `this is revision ${point.revision} of timeline ${point.full.timeline}; the cluster starts a new timeline`,
     ...(replaced === null ? [] : [`the old data is in ${replaced}`]),
     ...notices.filter(({ keys }) => keys > 0).map(({ describe, keys }) => describe(keys)),
+    describePause(built.deletionPausedUntil),
     `next: ${start}`,
     ...(others.length === 0
       ? []

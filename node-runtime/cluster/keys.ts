@@ -16,6 +16,8 @@ export const rosterKey = "cluster/roster";
 export const leadershipIntentKey = "cluster/intent/leadership";
 /** Exists while the cluster is read-only. Backups omit all keys under `node/`, so a restored copy accepts writes. */
 export const readOnlyKey = "node/read-only";
+/** The time until which automatic deletion waits after a restore. */
+export const deletionPauseKey = "node/deletion-pause";
 
 const sequenceDigits = 16;
 

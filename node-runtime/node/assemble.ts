@@ -17,7 +17,6 @@ import { startLoadSampler } from "../load/sampler.ts";
 import { createSlowRequestLog } from "../load/slow-requests.ts";
 import { createPeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
-import type { Workload } from "../workloads/workload.ts";
 import { workloadModules } from "../workloads/registry.ts";
 import { getJoinedCluster } from "./cluster-nodes.ts";
 import { registerNodeGauges } from "./gauges.ts";
@@ -35,7 +34,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const getDeps = (): AppDeps => deps;
   const core = await createCore(loaded, options);
   const workload = await loadWorkload(core, getDeps);
-  const components = { ...core, ...workload, ...createServices(core, workload.slot.workload, getDeps) };
+  const components = { ...core, ...workload, ...createServices(core, workload, getDeps) };
   const deps = createAppDeps(components);
   const node = { ...components, deps };
   registerNodeGauges(node);
@@ -46,7 +45,8 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   return node;
 }
 
-function createServices(core: NodeCore, workload: Workload, getDeps: () => AppDeps) {
+function createServices(core: NodeCore, loaded: LoadedWorkload, getDeps: () => AppDeps) {
+  const { workload } = loaded.slot;
   const { store, state, options } = core;
   const config = core.config.current;
   const cluster = (): Cluster | undefined => getJoinedCluster(getDeps());
@@ -80,17 +80,18 @@ function createServices(core: NodeCore, workload: Workload, getDeps: () => AppDe
   });
   const quotaBytes = (): number | null => (engineOfNode(config) === "etcd" ? quotaOf(config) : null);
   const recovery = new ConditionMonitor({ ...core, cluster, quotaBytes });
-  return { load, p2p, faultTolerance, recovery, backups: createBackups(core, workload, getDeps) };
+  return { load, p2p, faultTolerance, recovery, backups: createBackups(core, loaded, getDeps) };
 }
 
-function createBackups(core: NodeCore, workload: Workload, getDeps: () => AppDeps): BackupService {
+function createBackups(core: NodeCore, { slot, deletionPause }: LoadedWorkload, getDeps: () => AppDeps): BackupService {
   const { config, store } = core;
   return new BackupService({
     ...core,
     // One member with a wrong clock must not misdate the cluster's backups.
     now: () => core.now() - Math.round(core.clockOffset()),
     cluster: () => getCluster(getDeps()),
-    managedFiles: workload.managedFiles,
+    managedFiles: slot.workload.managedFiles,
+    deletionPause,
     drill: createDrillRunner(core.options, config, core.log),
     count: registerBackupGauges(core.metrics, {
       enabled: () => config.current.backup.enabled,

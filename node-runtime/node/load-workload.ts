@@ -3,6 +3,7 @@ import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import type { AppDeps, WorkloadSlot } from "../api/deps.ts";
 import { isRestored } from "../backup/identity.ts";
+import { DeletionPause } from "../cluster/deletion-pause.ts";
 import { readPeerTls } from "../cluster/peer-auth/peer-tls.ts";
 import { ReadOnlyMode, rejectWritesIfReadOnly } from "../cluster/read-only-mode.ts";
 import { StoreUnavailableError } from "../store/errors.ts";
@@ -22,6 +23,7 @@ export interface LoadedWorkload {
   offloaded: { store: Store; prefix: string } | undefined;
   regions: Regions | undefined;
   readOnly: ReadOnlyMode;
+  deletionPause: DeletionPause;
   clientStore: Store;
 }
 
@@ -40,19 +42,25 @@ export async function loadWorkload(core: NodeCore, services: () => AppDeps): Pro
   });
   const primaryStore = regions?.store ?? values;
   const readOnly = new ReadOnlyMode({ ...core, primaryStore });
-  const context = createContext(core, { values, regions, readOnly }, services);
+  const now = (): number => core.now() - core.clockOffset();
+  const deletionPause = new DeletionPause({ store: core.store, primaryStore, now });
+  const context = createContext(core, { values, regions, readOnly, deletionPause }, services);
   const declared = getWorkload(config.system).engine;
   const engine =
     declared?.settings(config).managed === true
       ? new EngineSupervisor({ engine: declared, config: context.config, log: core.log, environment: process.env })
       : undefined;
   const slot = { engine, workload: create({ ...context, engine }) };
-  return { slot, offloaded, regions, readOnly, clientStore: rejectWritesIfReadOnly(primaryStore) };
+  return { slot, offloaded, regions, readOnly, deletionPause, clientStore: rejectWritesIfReadOnly(primaryStore) };
+}
+
+interface ContextSources extends Pick<LoadedWorkload, "regions" | "readOnly" | "deletionPause"> {
+  values: Store;
 }
 
 function createContext(
   core: NodeCore,
-  { values, regions, readOnly }: Pick<LoadedWorkload, "regions" | "readOnly"> & { values: Store },
+  { values, regions, readOnly, deletionPause }: ContextSources,
   services: () => AppDeps,
 ): Omit<WorkloadContext, "engine"> {
   const { config, store, cluster, guard, state, signer, now, clockOffset } = core;
@@ -82,6 +90,7 @@ function createContext(
     otherRegions: (signal) => regions?.downloads(signal) ?? [],
     restorePoints: () => services().backups.restorePoints(),
     isRestored: () => isRestored(store),
+    deletionPause,
     permits: (request, permission) => guard.permits(request, "data", permission),
     startup: { signal: core.stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),

@@ -1,7 +1,7 @@
 /** The keys that are replicated to standby regions. Events, quotas and logins are regional. */
 import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema/internal/workloads.ts";
 import { StateDigest } from "../backup/repository/state-digest.ts";
-import { readOnlyKey } from "../cluster/keys.ts";
+import { deletionPauseKey, readOnlyKey } from "../cluster/keys.ts";
 import { compareKeys } from "../store/keys.ts";
 import { type Page, pagesWithPrefix } from "../store/pages.ts";
 import type { Store } from "../store/store.ts";
@@ -9,8 +9,9 @@ import type { Store } from "../store/store.ts";
 /** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
 const replicated: readonly { prefix: string; isClientWrite: ReplicatedKeyspace["isClientWrite"] }[] = [
   { prefix: "kv/", isClientWrite: () => true },
-  // A read-only cluster must stay so after a failover.
+  // Read-only mode and the deletion pause must survive a failover.
   { prefix: readOnlyKey, isClientWrite: () => false },
+  { prefix: deletionPauseKey, isClientWrite: () => false },
   ...keyspaces.filter((keyspace) => keyspace.replication === "standby"),
 ];
 

@@ -154,6 +154,8 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   for (const id of ["node-2", "node-3"]) await rm(cluster.setup(id).dataDirectory, { recursive: true, force: true });
   await startSequentially(t, cluster);
   await assertRestored(createApiClient(cluster.setup("node-3").url), claimed);
+  const { body: pause } = await createApiClient(cluster.setup("node-3").url)("/api/v1/cluster/deletion-pause");
+  assert.deepEqual(pause, { paused_until: report["deletion_paused_until"] });
   // The restored cluster survives the loss of the node that it was restored on.
   await cluster.kill("node-1");
   await until("the others serve", 90_000, async () => {

@@ -6,6 +6,7 @@ import { describe, test, type TestContext } from "node:test";
 import { readOnlyPath } from "@quorumkit/schema/internal/node-api/move.ts";
 import { hasMemberCopies } from "@quorumkit/schema/internal/workloads/data.ts";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
+import { deletionPausePath } from "../../node-runtime/cluster/deletion-pause.ts";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
 import { requestJson } from "../support/json-request.ts";
@@ -66,6 +67,25 @@ async function readAll(fixture: WorkloadFixture, { client }: TestNode): Promise<
   return items.filter((_item, index) => found[index]);
 }
 
+async function readPauseEnd({ client }: TestNode): Promise<string | null> {
+  return ((await client(deletionPausePath)).body as { paused_until: string | null }).paused_until;
+}
+
+async function checkAndEndDeletionPause(node: TestNode, end: string): Promise<void> {
+  const post = async (action: string): Promise<number> =>
+    (await node.client(`${deletionPausePath}/${action}`, { method: "POST" })).status;
+  const health = (await node.client("/api/v1/health")).body as { status: string; reasons: string[] };
+  assert.equal(health.status, "healthy");
+  assert.match(health.reasons.join(), new RegExp(`automatic deletion is paused until ${end}`));
+  assert.equal(await post("extend?duration=soon"), 400);
+  assert.equal(await post("resume?dry_run=true"), 400);
+  assert.equal(await readPauseEnd(node), end);
+  assert.equal(await post("extend?duration=7d"), 200);
+  assert.ok(((await readPauseEnd(node)) ?? "") > end);
+  assert.equal(await post("resume"), 200);
+  assert.equal(await readPauseEnd(node), null);
+}
+
 function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture): void {
   const { keyspaces, datasets } = workload.data;
   const keyspace = keyspaces.find(({ prefix }) => prefix === fixture.keyspace);
@@ -101,10 +121,11 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
     await node.place.write(config);
     const drill = await runProcess("drill", "--config", file, "--no-report");
     assert.equal(drill.code, 0, drill.errors);
-    await expectRestore("--config", file, "--backup-id", "latest");
+    const report = await expectRestore("--config", file, "--backup-id", "latest");
     await node.start();
     assert.deepEqual(await readAll(fixture, node), keyspace.backup ? ["first", "second"] : []);
     await write(fixture, node, "third");
+    await checkAndEndDeletionPause(node, String(report["deletion_paused_until"]));
 
     if (!datasets.some(({ backup }) => backup)) return;
     await node.place.write(config);
@@ -153,6 +174,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
     }
     assert.deepEqual(await readAll(fixture, east), ["first"]);
 
+    await east.client(`${deletionPausePath}/extend`, { method: "POST" });
     await east.client(`${readOnlyPath}/enable`, { method: "POST" });
     await until("west reports the read-only mode", 180_000, async () => {
       const { reasons } = (await west.client("/api/v1/health")).body as { reasons: string[] };
@@ -164,6 +186,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
       ...(isReplicated ? ["first"] : []),
       ...(isFenced ? [] : ["second"]),
     ]);
+    assert.notEqual(await readPauseEnd(west), null, "the deletion pause survives the failover");
     const rejected = await fixture.write(west.client, "third");
     assert.equal((rejected.body as { code: unknown }).code, "read-only", "the mode survives the failover");
     await west.client(`${readOnlyPath}/disable`, { method: "POST" });

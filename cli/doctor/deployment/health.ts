@@ -47,7 +47,10 @@ export async function checkNodeHealth(endpoint: Endpoint, { client }: CheckConte
   try {
     const { node_id: id, checks } = await client.json(endpoint, "/api/v1/health/detailed", nodeHealth);
     const failing = checks.filter(({ status }) => status !== "healthy");
-    if (failing.length === 0) return { name, state: "ok", found: `${id} passes ${count(checks.length, "check")}` };
+    if (failing.length === 0) {
+      const notices = checks.flatMap(({ reason }) => reason ?? []);
+      return { name, state: "ok", found: [`${id} passes ${count(checks.length, "check")}`, ...notices].join("; ") };
+    }
     const found = `${id}: ${failing.map((check) => `${check.name} is ${check.status} (${check.reason ?? "no reason given"})`).join("; ")}`;
     return { name, state: failing.some(({ status }) => status === "unhealthy") ? "failed" : "warning", found, fix };
   } catch (error) {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { formatReference, importDirectory, importKey, offloadedStore } from "../../store/offloaded-store.ts";
+import { getDefaultPauseEnd, writePauseEnd } from "../../cluster/deletion-pause.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { eventIdsPrefix } from "../../cluster/keys.ts";
@@ -104,6 +105,7 @@ interface StateBuild extends Omit<BuildRequest, "entries" | "finish"> {
 export interface BuiltState extends StateSummary {
   /** Revision of the restored state, before the restore event is recorded. */
   readonly revision: number;
+  readonly deletionPausedUntil: Date;
 }
 
 /**
@@ -165,10 +167,13 @@ async function verifyAndRecord(store: Store, expected: StateSummary, build: Stat
     backup: point.full.id,
     detail: `${found.keys} keys as of ${point.at.toISOString()} (revision ${point.revision} then, ${revision} now)`,
   };
+  const deletionPausedUntil = getDefaultPauseEnd(now());
+  // Before the new timeline, because a region takes any later replicated key for a client's write.
+  await writePauseEnd(store, deletionPausedUntil);
   await recordRestore(store, event, origin);
   if (build.isDrill === true) await store.txn({ then: [{ operation: "put", key: drillKey, value: "" }] });
   await recordRestoredData(store, { ...digester.result, backup: origin.backup });
-  return { ...expected, revision };
+  return { ...expected, revision, deletionPausedUntil };
 }
 
 export function toRestoreError(error: unknown): BackupError {

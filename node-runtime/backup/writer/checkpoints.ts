@@ -11,7 +11,7 @@ import type { SessionOptions } from "./session.ts";
 import { getLineage } from "./admission.ts";
 import { createFullBackup } from "./full-backup.ts";
 
-interface CheckpointOptions extends Pick<SessionOptions, "config" | "store" | "author" | "failures"> {
+interface CheckpointOptions extends Pick<SessionOptions, "config" | "store" | "deletionPause" | "author" | "failures"> {
   source: Pick<StateSource, "image">;
 }
 
@@ -67,14 +67,14 @@ export class Checkpoints {
     const listed = (await repository.list()).backups;
     const writer = await this.#createWriter(listed);
     // Prune first, because a full disk may prevent the next checkpoint from ever being written.
-    const backups = await this.#keepNewest(repository, getLineage(listed, writer));
+    const backups = await this.#keepNewest(repository, getLineage(listed, writer), writer);
     const newest = backups.at(-1);
     const since = author.now() - (newest?.toTime.getTime() ?? 0);
     // Not due yet. This happens after a restart or an early reload.
     if (since >= 0 && since < interval) return interval - since;
     const links = { parent: newest?.id ?? null, uncountedMilliseconds: 0 };
     const record = await createFullBackup({ source, repository, writer, links, signal });
-    await this.#keepNewest(repository, [...backups, record]);
+    await this.#keepNewest(repository, [...backups, record], writer);
     return interval;
   }
 
@@ -93,14 +93,21 @@ export class Checkpoints {
   }
 
   /**
+   * During the deletion pause, the checkpoints from before the restore stay. Newer ones still rotate, or they would fill the disk.
    * @param backups oldest first
    * @returns the remaining backups
    */
-  async #keepNewest(repository: BackupRepository, backups: readonly BackupRecord[]): Promise<BackupRecord[]> {
-    const { maxCheckpoints } = this.#options.config().recovery;
-    const surplus = backups.slice(0, -maxCheckpoints).map(({ id }) => id);
+  async #keepNewest(
+    repository: BackupRepository,
+    backups: readonly BackupRecord[],
+    writer: BackupWriter,
+  ): Promise<BackupRecord[]> {
+    const { config, deletionPause } = this.#options;
+    const isPaused = await deletionPause.isActive();
+    const rotating = isPaused ? backups.filter(({ timeline }) => timeline === writer.timeline) : backups;
+    const surplus = rotating.slice(0, -config().recovery.maxCheckpoints).map(({ id }) => id);
     if (surplus.length > 0) await repository.remove(surplus);
-    const kept = backups.slice(-maxCheckpoints);
+    const kept = backups.filter(({ id }) => !surplus.includes(id));
     this.#kept = kept;
     return kept;
   }

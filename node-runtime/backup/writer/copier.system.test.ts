@@ -4,6 +4,7 @@ import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promis
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { DeletionPause } from "../../cluster/deletion-pause.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { BackupRepository } from "../repository/repository.ts";
@@ -24,6 +25,7 @@ async function setUp(t: TestContext) {
   const store = await openEmbeddedStore({ directory: join(directory, "store") });
   t.after(() => store.close());
   const clock = { now: Date.parse("2026-03-01T02:00:00Z") };
+  const deletionPause = new DeletionPause({ store, primaryStore: store, now: () => clock.now });
   const copyPath = join(directory, "copy");
   const config = testConfig(directory, {
     backup: {
@@ -45,7 +47,7 @@ async function setUp(t: TestContext) {
     const primary = await openRepository(settings);
     const { writer } = await admit({ store, repository: primary, author: { ...testWriter, now: () => clock.now } });
     const copy = new BackupCopy(
-      { config: () => config, store, settings, primary, writer, ...recordingLog() },
+      { config: () => config, store, deletionPause, settings, primary, writer, ...recordingLog() },
       location,
     );
     let last: BackupRecord | undefined;
@@ -76,7 +78,7 @@ async function setUp(t: TestContext) {
       .flat()
       .flatMap((name) => /^(.*)\.json$/.exec(name)?.[1] ?? []);
   const addFile = (name: string) => writeFile(join(files.directory, "blobs", name), name);
-  return { directory, copyPath, store, clock, open, openCopy, listCopy, addFile };
+  return { directory, copyPath, store, clock, open, openCopy, listCopy, addFile, deletionPause };
 }
 
 const idsOf = (...records: BackupRecord[]): string[] => records.map(({ id }) => id);
@@ -130,7 +132,7 @@ test("a backup with a corrupted file gets no record, and a full backup repairs t
 });
 
 test("an emptied or replaced primary location deletes nothing, and retention continues in the copy", async (t) => {
-  const { open, listCopy, clock, directory, addFile, copyPath } = await setUp(t);
+  const { open, listCopy, clock, directory, addFile, copyPath, deletionPause } = await setUp(t);
   const before = await open();
   const fulls: BackupRecord[] = [];
   await addFile("old");
@@ -148,6 +150,10 @@ test("an emptied or replaced primary location deletes nothing, and retention con
 
   const after = await open("replacement");
   fulls.push(await after.full());
+  await deletionPause.extend(day);
+  await after.update();
+  assert.deepEqual(await listCopy(), idsOf(...fulls), "retention waits during the deletion pause");
+  await deletionPause.resume();
   const status = await after.update();
   assert.deepEqual([status.failure, status.oldest_revision], [null, fulls[1]?.toRevision]);
   assert.deepEqual(await listCopy(), idsOf(...fulls.slice(1)));

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import type { DeletionPauseView } from "../../cluster/deletion-pause.ts";
 import { Loop } from "../../common/loop.ts";
 import type { ObjectStore } from "../../object-store/object-store.ts";
 import type { Store } from "../../store/store.ts";
@@ -28,6 +29,7 @@ import { Ownership } from "./ownership.ts";
 export interface CopierOptions {
   config: () => Pick<NodeConfig, "backup">;
   store: Pick<Store, "get" | "range" | "txn">;
+  deletionPause: DeletionPauseView;
   /** The settings of `primary`. */
   settings: RepositorySettings;
   primary: BackupRepository;
@@ -247,6 +249,7 @@ export class BackupCopy {
   ): Promise<Set<string>> {
     const newest = wanted.findLast(isFull);
     if (newest === undefined || !listing.backups.some(({ id }) => id === newest.id)) return new Set();
+    if (await this.#options.deletionPause.isActive()) return new Set();
     const policy = retentionPolicy(this.#options.config().backup);
     // As in the primary location, only a new full backup expires others. Time alone does not.
     const now = newest.recordedAt;

@@ -3,6 +3,7 @@ import { rename, rm } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
 import { until } from "../../../test/support/until.ts";
+import { DeletionPause } from "../../cluster/deletion-pause.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
@@ -50,6 +51,7 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
     drills.push(result);
     return Promise.resolve(result);
   };
+  const deletionPause = new DeletionPause({ store, primaryStore: store, now });
   const open = async (path = "backups") => {
     const repository: BackupRepository = await openRepository({
       storage: { type: "filesystem", encryption: false },
@@ -63,6 +65,7 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
     const session = await BackupSession.open({
       config: () => config,
       store,
+      deletionPause,
       repository,
       failures,
       enqueueEvent,
@@ -88,7 +91,21 @@ async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
     const located = { ...config, backup: { ...config.backup, storage } };
     return recheckMissingBackup({ config: () => located, store, author: { nodeId }, log });
   };
-  return { directory, store, clock, open, tick, recheck, fulls, events, counted, records, storage, drills };
+  return {
+    directory,
+    store,
+    clock,
+    open,
+    tick,
+    recheck,
+    fulls,
+    events,
+    counted,
+    records,
+    storage,
+    drills,
+    deletionPause,
+  };
 }
 
 test("creates the first backup immediately, then follows the schedule and catches up on a missed run once", async (t) => {
@@ -246,6 +263,22 @@ test("removes old backups after each full backup but keeps the verified one", as
   clock.now += 20 * day;
   await tick(session);
   assert.deepEqual(await fulls(session), kept);
+});
+
+test("removes no backups while deletion is paused", async (t) => {
+  const { open, tick, clock, fulls, deletionPause } = await setUp(t, {
+    keep: { minimum: 1, daily: 1, weekly: 0, monthly: 0 },
+    delta: { enabled: false, retention: "1h" },
+  });
+  await deletionPause.extend(3 * day);
+  const session = await open();
+  for (let passed = 0; passed < 3; passed += 1) {
+    await tick(session);
+    clock.now += day;
+  }
+  assert.deepEqual(await fulls(session), ["03-01T01:00", "03-02T01:00", "03-03T01:00"]);
+  await tick(session);
+  assert.deepEqual(await fulls(session), ["03-03T01:00", "03-04T01:00"]);
 });
 
 test("a clock that is 40 days ahead deletes nothing, and its timestamps do not outlast the correction", async (t) => {

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { logFirstFailure } from "../../common/loop.ts";
+import type { DeletionPauseView } from "../../cluster/deletion-pause.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
@@ -26,6 +27,7 @@ export interface SessionOptions extends DrillSchedulerOptions {
   config: () => NodeConfig;
   source: StateSource;
   store: Pick<Store, "get" | "range" | "txn">;
+  deletionPause: DeletionPauseView;
   /** Closed with the session. */
   repository: BackupRepository;
   /** The ID of the password that the repository was opened with. */
@@ -328,14 +330,14 @@ export class BackupSession {
 
   /** Removes expired backups. Never throws. */
   async #applyRetention(): Promise<void> {
-    const { repository, config, author, store, failures, log } = this.#options;
+    const { repository, config, author, store, deletionPause, failures, log } = this.#options;
     try {
       const [{ backups, problems }, { record }] = await Promise.all([repository.list(), readCurrentStatus(store)]);
       const own = getLineage(backups, this.#writer);
-      const expired = expiredBackups(
-        { backups: own, problems },
-        { policy: retentionPolicy(config().backup), now: new Date(author.now()), verified: record?.verified ?? null },
-      );
+      const policy = retentionPolicy(config().backup);
+      const retention = { policy, now: new Date(author.now()), verified: record?.verified ?? null };
+      // After a restore, the operator may need an earlier restore point.
+      const expired = (await deletionPause.isActive()) ? [] : expiredBackups({ backups: own, problems }, retention);
       if (expired.length > 0) {
         await repository.remove(expired);
         log.info({ removed: expired }, "removed old backups");

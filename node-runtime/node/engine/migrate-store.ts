@@ -15,6 +15,7 @@ import { createWorkPaths, discardWork, planSwitch, switchData, type WorkPaths } 
 import { embeddedSource } from "../../backup/writer/embedded-source.ts";
 import type { StateEntry } from "../../backup/types.ts";
 import { claimData } from "../../cluster/data-ownership.ts";
+import { readPauseEnd, writePauseEnd } from "../../cluster/deletion-pause.ts";
 import { decideStart } from "../../cluster/formation/decide.ts";
 import { queryPeers } from "../../cluster/formation/peer-queries.ts";
 import { getFormationView } from "../../cluster/formation/view.ts";
@@ -77,6 +78,7 @@ async function copyState(config: NodeConfig, work: WorkPaths, signal: AbortSigna
   try {
     await claimData(old, config);
     const origin = await getCurrentOrigin(old);
+    const pauseEnd = await readPauseEnd(old);
     const image = await embeddedSource({ store: old, file: join(directory, "store.sqlite"), now: Date.now }).image();
     const source = new StateSummarizer();
     async function* entries(): AsyncGenerator<readonly StateEntry[], void> {
@@ -96,6 +98,8 @@ async function copyState(config: NodeConfig, work: WorkPaths, signal: AbortSigna
         const found = await summarizeState(countProgress("keys verified", allEntries(store, expected.cuts)));
         if (found.digest !== expected.digest)
           throw new Error(`the copy does not match the original (it has ${found.keys} of ${expected.keys} keys)`);
+        // The image omits the deletion pause, as a backup does.
+        if (pauseEnd !== null) await writePauseEnd(store, pauseEnd);
         await branchTimeline(store, origin);
       },
     }).finally(() => image.close());
