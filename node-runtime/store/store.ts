@@ -201,6 +201,8 @@ export interface StoreStatus {
   readonly walBytes: number | null;
   /** Fraction of the size limit used by live data. Only the embedded store can distinguish live data from history. */
   readonly usedShare?: number;
+  /** The store rejects new data if this reaches 1. On etcd, it includes history. Undefined if the limit is unknown. */
+  readonly capacityShare?: number | undefined;
   /** Whether writes are accepted. */
   readonly healthy: boolean;
   /** The latest failure of the store itself, kept after recovery; null if there was none. */

@@ -191,6 +191,7 @@ class EmbeddedStore implements Store {
       const { committer, reader, file } = this.#components;
       const { revision, compactRevision, keys } = reader.state();
       const [sizeBytes, walBytes] = await Promise.all([getFileSize(file), getFileSize(`${file}-wal`)]);
+      const share = usedShare(this.#state.liveBytes, this.#components.limit.bytes);
       return {
         engine: "embedded",
         revision,
@@ -198,7 +199,8 @@ class EmbeddedStore implements Store {
         keys,
         sizeBytes,
         walBytes,
-        usedShare: usedShare(this.#state.liveBytes, this.#components.limit.bytes),
+        usedShare: share,
+        capacityShare: share,
         healthy: committer.healthy && this.#full === null,
         lastError: (committer.healthy ? this.#full : null) ?? committer.lastFailure,
         commitLatency: committer.latency.summary(),

@@ -19,8 +19,13 @@ const updateShare = 0.88;
 /** Enough for a change of status. */
 const negligibleGrowthBytes = 256;
 
-export function isAtSizeLimit({ sizeInUseBytes, quotaBytes }: MemberView): boolean {
-  return quotaBytes > 0 && sizeInUseBytes >= quotaBytes * usableQuotaShare;
+/** See `StoreStatus.capacityShare`. */
+export function getCapacityShare({ sizeInUseBytes, quotaBytes }: MemberView): number | undefined {
+  return quotaBytes > 0 ? sizeInUseBytes / (quotaBytes * usableQuotaShare) : undefined;
+}
+
+export function isAtSizeLimit(view: MemberView): boolean {
+  return (getCapacityShare(view) ?? 0) >= 1;
 }
 
 export function createSizeLimitError({ quotaBytes }: MemberView): StoreFullError {

@@ -13,7 +13,7 @@ import type { TypePolicies } from "./types/type-policies.ts";
 
 export type NodeServices = Pick<
   WorkloadContext,
-  "nodeId" | "store" | "localStore" | "log" | "now" | "outOfStep" | "term" | "cluster" | "permits"
+  "nodeId" | "store" | "localStore" | "log" | "now" | "outOfStep" | "term" | "cluster" | "permits" | "deletionPause"
 >;
 
 export interface TaskContext extends NodeServices {

@@ -59,7 +59,7 @@ const maxOperationsShown = 100;
 /** @throws the store's errors, which the caller reports as the store being down */
 export async function checkTasks(deps: TaskComponents): Promise<HealthCheck[]> {
   const [queue, age, claims] = await Promise.all([checkQueue(deps), checkAge(deps), checkClaims(deps)]);
-  return [queue, age, claims, checkSweep(deps)];
+  return [queue, age, claims, checkSweep(deps), ...deps.retentionPause.health()];
 }
 
 async function checkQueue({ ledgers, settings }: TaskComponents): Promise<HealthCheck> {

@@ -23,6 +23,7 @@ import { TypeCounts } from "./types/type-counts.ts";
 import { formatVersion, TypePolicies } from "./types/type-policies.ts";
 import { typeRoutes } from "./types/type-routes.ts";
 import { RecentTasks } from "./recent-tasks.ts";
+import { RetentionPause } from "./retention-pause.ts";
 import { taskSettings } from "./settings.ts";
 import { Sweeper } from "./sweeper.ts";
 import { TaskReader } from "./task-reader.ts";
@@ -64,7 +65,8 @@ function createComponents(node: NodeContext) {
   };
   const trimmer = new LogTrimmer(context);
   const uptime = new UptimeTracker(context);
-  const sweeper = new Sweeper({ ...context, trimmer, uptime });
+  const retentionPause = new RetentionPause(context);
+  const sweeper = new Sweeper({ ...context, trimmer, uptime, retentionPause });
   const dispatcher = new ClaimDispatcher(context);
   context.counts.on("queued", (types) => {
     dispatcher.wake(types);
@@ -74,7 +76,19 @@ function createComponents(node: NodeContext) {
   const schedules = new ScheduleStore(context);
   const scheduler = new Scheduler({ ...context, schedules, submitter });
   const operations = new OperationsLog(store, context.ledgers);
-  return { ...context, trimmer, uptime, sweeper, dispatcher, submitter, service, schedules, scheduler, operations };
+  return {
+    ...context,
+    trimmer,
+    uptime,
+    retentionPause,
+    sweeper,
+    dispatcher,
+    submitter,
+    service,
+    schedules,
+    scheduler,
+    operations,
+  };
 }
 
 export function createTasksWorkload(node: NodeContext): TasksWorkload {

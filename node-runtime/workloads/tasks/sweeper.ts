@@ -16,6 +16,7 @@ import {
 } from "./layout.ts";
 import type { Ledger } from "./ledger.ts";
 import { excessRecords, type LogTrimmer } from "./operations-log.ts";
+import type { RetentionPause } from "./retention-pause.ts";
 import type { TaskSettings } from "./settings.ts";
 import { type FinalStatus, isFinal } from "./task.ts";
 import { fence } from "./transition-writer.ts";
@@ -31,6 +32,7 @@ const minIntervalMilliseconds = 20;
 interface SweeperDeps extends TaskContext {
   trimmer: LogTrimmer;
   uptime: UptimeTracker;
+  retentionPause: RetentionPause;
 }
 
 export class Sweeper {
@@ -78,13 +80,18 @@ export class Sweeper {
     // If this clock is the correct one, a claim merely expires late. Expiring it early would lose its work.
     if (outOfStep()) return;
     await this.#repeat(() => this.#processDue());
-    for (const group of getRetentionGroups(settings())) await this.#repeat(() => this.#removeExcess(group));
-    await this.#repeat(() => trimmer.trim(settings().retention.maxOperations));
+    for (const group of getRetentionGroups(settings())) await this.#repeatUnlessPaused(() => this.#removeExcess(group));
+    await this.#repeatUnlessPaused(() => trimmer.trim(settings().retention.maxOperations));
   }
 
   /** @param step returns whether it has more work that it can do */
   async #repeat(step: () => Promise<boolean>): Promise<void> {
     while (!this.#stopping && (await step()));
+  }
+
+  /** Checks before every step, because a step may free enough space for the pause to apply again. */
+  #repeatUnlessPaused(step: () => Promise<boolean>): Promise<void> {
+    return this.#repeat(async () => !(await this.#deps.retentionPause.isActive()) && step());
   }
 
   #sleepUntil(time: number): void {
@@ -144,8 +151,9 @@ export class Sweeper {
 
   async #dueKeys(): Promise<{ kind: DueKind; key: string }[]> {
     const { store } = this.#deps;
+    const kinds = await this.#getDueKinds();
     const found = await Promise.all(
-      dueKinds.map(async (kind) => {
+      kinds.map(async (kind) => {
         const end = dueEnd(kind, this.#deps.now() - this.#getDueDelay(kind));
         const { entries } = await store.range({ start: duePrefix(kind), end, limit: keysPerStep, keysOnly: true });
         return entries.map(({ key }) => ({ kind, key }));
@@ -155,14 +163,20 @@ export class Sweeper {
   }
 
   async #nextDue(): Promise<number> {
+    const kinds = await this.#getDueKinds();
     const times = await Promise.all(
-      dueKinds.map(async (kind) => {
+      kinds.map(async (kind) => {
         const { entries } = await this.#deps.store.range({ prefix: duePrefix(kind), limit: 1, keysOnly: true });
         const key = entries[0]?.key;
         return key === undefined ? Number.POSITIVE_INFINITY : parseDueKeyTime(kind, key) + this.#getDueDelay(kind);
       }),
     );
     return Math.min(...times);
+  }
+
+  /** Finished tasks are not due while retention is paused. */
+  async #getDueKinds(): Promise<readonly DueKind[]> {
+    return (await this.#deps.retentionPause.isActive()) ? dueKinds.filter((kind) => !isFinal(kind)) : dueKinds;
   }
 
   /** Returns how long after the time in its key an item is due. */

@@ -1,6 +1,7 @@
 /** Test helpers: a real embedded store, the workloads of several nodes on it, and a manual clock. */
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { pino } from "pino";
+import { DeletionPause } from "../../../cluster/deletion-pause.ts";
 import { Metrics } from "../../../metrics/metrics.ts";
 import { DeferredStore } from "../../../store/deferred-store.ts";
 import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
@@ -47,6 +48,7 @@ export function createNode(
     log,
     now,
     outOfStep,
+    deletionPause: new DeletionPause({ store, primaryStore: store, now }),
     term,
     localStore: { range: store.range.bind(store), watch: store.watch.bind(store), revisionShift: () => 0 },
     cluster: { isLeader: () => true, members: () => [nodeId], nodes: () => [self, ...(options.otherNodes?.() ?? [])] },
