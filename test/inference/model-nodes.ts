@@ -3,6 +3,7 @@ import type { TestContext } from "node:test";
 import { parseDuration } from "@quorumkit/schema";
 import fastify from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import { DeletionPause } from "../../node-runtime/cluster/deletion-pause.ts";
 import { allowSignedRequests, PeerAuthenticator } from "../../node-runtime/cluster/peer-auth/peer-authenticator.ts";
 import { PeerSigner } from "../../node-runtime/cluster/peer-auth/signer.ts";
 import { Metrics } from "../../node-runtime/metrics/metrics.ts";
@@ -93,6 +94,7 @@ export async function startModelNode(
       now: Date.now,
       settings: () => settings,
       records: changes,
+      deletionPause: new DeletionPause({ store, primaryStore: store, now: Date.now }),
       client,
       p2p: () => peer.p2p,
       p2pEnabled: () => true,

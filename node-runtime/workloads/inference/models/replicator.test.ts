@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { openTestStore } from "../../../store/testing/test-store.ts";
+import { DeletionPause } from "../../../cluster/deletion-pause.ts";
 import { recordingLog, temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 import { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
@@ -73,7 +74,9 @@ async function prepare(t: TestContext, respond: (received: RecordedRequest) => {
     for (const resolve of rounds.splice(0)) resolve();
     return Promise.resolve();
   };
+  const deletionPause = new DeletionPause({ store, primaryStore: store, now: () => now });
   const replicator: ModelReplicator = new ModelReplicator({
+    deletionPause,
     fleet,
     blocksDirectory,
     records: changes,
@@ -125,6 +128,7 @@ async function prepare(t: TestContext, respond: (received: RecordedRequest) => {
     change,
     locks,
     advanceClock,
+    deletionPause,
   };
 }
 
@@ -176,6 +180,17 @@ test("removes the copies of a deleted model", async (t) => {
   fixture.replicator.start();
   await round;
   assert.deepEqual(fixture.received, [{ path: "/api/delete", body: { model: "tiny:latest" } }]);
+});
+
+test("keeps the copies of a deleted model while deletion is paused", async (t) => {
+  const fixture = await prepare(t, () => ({ lines: [] }));
+  await fixture.deletionPause.extend(3_600_000);
+  await fixture.change([]);
+  fixture.setModels([fakeCopy("tiny:latest")]);
+  const round = fixture.round();
+  fixture.replicator.start();
+  await round;
+  assert.deepEqual(fixture.received, []);
 });
 
 test("does not remove the build that a client created during its pull", async (t) => {

@@ -18,7 +18,7 @@ import type { ModelRecords } from "./records.ts";
 
 export interface ReplicationContext extends Pick<
   InferenceContext,
-  "settings" | "fleet" | "client" | "p2p" | "log" | "now"
+  "settings" | "fleet" | "client" | "p2p" | "log" | "now" | "deletionPause"
 > {
   /** Whether models can be copied as blocks: `p2p.enabled` is set and the node has a join token. */
   p2pEnabled: () => boolean;
@@ -245,8 +245,10 @@ export class ModelReplicator {
   }
 
   async #delete({ backend, model }: CopyPlan["deletions"][number], signal: AbortSignal): Promise<void> {
-    const { fleet, records } = this.#options;
+    const { fleet, records, deletionPause } = this.#options;
     try {
+      // A restored record may be older than the copy, and backups do not contain models.
+      if (await deletionPause.isActive()) return;
       // The model may have been added again since the last health check.
       await fleet.refresh(backend.name);
       if (!this.#plan().deletions.some((other) => other.backend.id === backend.id && other.model === model)) return;
