@@ -151,6 +151,7 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const collectIfDue = async (signal: AbortSignal): Promise<void> => {
     const { enabled, interval } = settings().collection;
     if (!enabled || !cluster.isLeader() || performance.now() - collectedAt < interval) return;
+    if (await context.deletionPause.isActive()) return;
     await collector.run(signal);
     collectedAt = performance.now();
   };
