@@ -78,9 +78,16 @@ test("concurrent pulls share a token, and a missing tag is requested once", asyn
 });
 
 test("a local image is not served under the name of another registry", async (t) => {
-  const { client } = await startClockedNode(t, { external_url: "https://registry.test" });
+  const upstreams = [{ registry: "up.test", url: "http://127.0.0.1:1" }];
+  const { client } = await startClockedNode(t, { external_url: "https://registry.test", upstreams });
   await client.pushImage("app", "v1");
   const path = "/v2/app/manifests/v1?ns=";
   await client.reject(404, "NAME_UNKNOWN", "GET", `${path}other.test`);
   for (const own of ["registry.test:443", new URL(client.url).host]) await client.expect(200, "GET", path + own);
+});
+
+test("a registry without upstreams serves its images under any alias", async (t) => {
+  const { client } = await startClockedNode(t);
+  await client.pushImage("app", "v1");
+  await client.expect(200, "GET", "/v2/app/manifests/v1?ns=alias.test");
 });

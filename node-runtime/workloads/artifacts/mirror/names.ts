@@ -29,11 +29,11 @@ export function resolveName(
  * @param ownHosts the names of this registry. Their ports do not count, because a proxy may change them
  */
 export function isForeignNamespace(
-  upstreams: readonly UpstreamOptions[] | undefined,
+  upstreams: readonly UpstreamOptions[],
   namespace: unknown,
   ownHosts: readonly string[],
 ): boolean {
-  if (namespace === undefined || upstreams?.some(({ registry }) => registry === namespace) === true) return false;
+  if (upstreams.some(({ registry }) => registry === namespace)) return false;
   const dropPort = (host: string): string => host.replace(/:\d+$/, "").toLowerCase();
   return typeof namespace !== "string" || !ownHosts.map(dropPort).includes(dropPort(namespace));
 }

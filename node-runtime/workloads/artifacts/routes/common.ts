@@ -107,8 +107,9 @@ export function authorize(deps: RouteDeps, request: FastifyRequest, action: "rea
 /** @throws ApiProblem if a client uses this registry as the mirror of one that is no upstream */
 function requireKnownNamespace({ settings }: RouteDeps, { query, headers }: FastifyRequest): void {
   const { ns } = query as { ns?: unknown };
-  if (ns === undefined) return;
-  const { upstreams, externalUrl } = settings();
+  const { upstreams = [], externalUrl } = settings();
+  // Without upstreams, the registry is not a mirror, so `ns` is an alias for it.
+  if (ns === undefined || upstreams.length === 0) return;
   const origins = [externalUrl, headers["x-quorumkit-origin"], `http://${headers.host ?? ""}`];
   const ownHosts = origins.flatMap((origin) => URL.parse(String(origin))?.host ?? []);
   if (!isForeignNamespace(upstreams, ns, ownHosts)) return;
