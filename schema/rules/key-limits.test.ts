@@ -29,3 +29,15 @@ test("an empty or invalid limit is an error, because it must not mean that every
   }
   assert.deepEqual(validate("grape", { filter: { tenantId: { $in: ["a", 1] }, at: { $gt: "2024-02-29" } } }), []);
 });
+
+test("model lists and quotas warn without authentication", () => {
+  const limits = { inference: { models: ["llama*"] }, quotas: { tokens_per_day: 1_000 } };
+  const security = { api_keys: [{ name: "app", key: "T6b1uJ0aVq8Zc3Xe", permissions: ["data:read"], ...limits }] };
+  const { warnings } = readNodeConfig({ system: "ollamamax", node: { id: "a" }, security });
+  assert.deepEqual(
+    warnings.map(({ message }) => message),
+    [
+      "the limits of API keys (inference.models, quotas) have no effect, because requests for data are not authenticated. Fix: set security.auth.enabled to true",
+    ],
+  );
+});

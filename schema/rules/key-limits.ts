@@ -13,27 +13,36 @@ function limitsDocuments({ collections, filter }: ApiKey): boolean {
   return collections !== undefined || filter !== undefined;
 }
 
+/** Returns the key's options that apply only to requests for data. Admin routes check the others regardless. */
+function listLimits(key: ApiKey): string[] {
+  const isSet = {
+    "inference.models": key.inference.models.length > 0,
+    "inference.priority": key.inference.priority !== "normal",
+    quotas: Object.values(key.quotas).some((limit) => limit !== undefined),
+    task_types: key.taskTypes.length > 0,
+    key_value_prefixes: key.keyValuePrefixes.length > 0,
+    repositories: key.repositories.length > 0,
+    collections: key.collections !== undefined,
+    filter: key.filter !== undefined,
+  };
+  return Object.entries(isSet).flatMap(([name, set]) => (set ? [name] : []));
+}
+
 export const keyLimitRules: readonly Rule<SharedConfig>[] = [
   {
     id: "key-limits-need-authentication",
     severity: "warning",
     description:
-      "Restricting API keys to task types, key prefixes, repositories, collections or a filter has an effect only if authentication is enabled.",
+      "An API key's quotas, priority and limits to models, task types, key prefixes, repositories, collections or a filter have an effect only if authentication is enabled.",
     reads: ["security.apiKeys", "security.auth.enabled"],
-    check: ({ security: { apiKeys, auth } }) =>
-      violationIf(
-        !auth.enabled &&
-          apiKeys.some(
-            (key) =>
-              key.taskTypes.length + key.keyValuePrefixes.length + key.repositories.length > 0 || limitsDocuments(key),
-          ),
-        {
-          path: "security.auth.enabled",
-          message:
-            "task_types, key_value_prefixes, repositories, collections and filter of API keys have no effect: clients can access all data without a key",
-          want: "true",
-        },
-      ),
+    check: ({ security: { apiKeys, auth } }) => {
+      const limits = [...new Set(apiKeys.flatMap(listLimits))];
+      return violationIf(!auth.enabled && limits.length > 0, {
+        path: "security.auth.enabled",
+        message: `the limits of API keys (${limits.join(", ")}) have no effect, because requests for data are not authenticated. Fix: set security.auth.enabled to true`,
+        want: "true",
+      });
+    },
     counterexample: { security: { api_keys: [{ ...exampleKey, task_types: ["build"] }] } },
   },
   {
