@@ -1,22 +1,26 @@
 /** Validation rules for members and the consensus engine. */
 import { engineOf } from "../concerns/consensus.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
+import type { ClusterSpec } from "../cluster-spec.ts";
 import type { SharedConfig } from "../sections.ts";
+import { listClusterSizes } from "./member-counts.ts";
 import { type Rule, violationIf } from "./rule.ts";
 
 /** A node config has no node counts, so checks that need them apply only to the cluster spec. */
 export interface SharedScope extends SharedConfig {
   members?: number;
   gateways?: number;
+  regions?: ClusterSpec["regions"];
 }
 
 const base = "consensus";
 const nodeCounts = ["members", "gateways"];
 
 export function knownEngine(scope: SharedScope): "embedded" | "etcd" | undefined {
-  return scope.members === undefined
-    ? scope.consensus.engine
-    : engineOf(scope.consensus, scope.members, scope.gateways);
+  if (scope.members === undefined) return scope.consensus.engine;
+  // A region uses etcd even if it has one member.
+  if (scope.regions?.mode !== undefined) return scope.consensus.engine ?? "etcd";
+  return engineOf(scope.consensus, scope.members, scope.gateways);
 }
 
 export const consensusRules: readonly Rule<SharedScope>[] = [
@@ -52,14 +56,16 @@ export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "cluster-size-is-members",
     severity: "error",
-    description: "If consensus.cluster_size is set, it must equal members.",
+    description: "If consensus.cluster_size is set, it must equal members, or in standby mode the members of a region.",
     reads: [`${base}.clusterSize`, "members"],
-    check: ({ consensus: { clusterSize }, members }) =>
-      violationIf(clusterSize !== undefined && members !== undefined && clusterSize !== members, {
+    check: ({ consensus: { clusterSize }, members, regions }) => {
+      if (clusterSize === undefined || members === undefined) return [];
+      return violationIf(![members, ...listClusterSizes({ members, regions })].includes(clusterSize), {
         path: `${base}.clusterSize`,
         message: `consensus.cluster_size expects ${clusterSize} members, but members is ${members}`,
         want: `${members}, or members: ${clusterSize}`,
-      }),
+      });
+    },
     counterexample: { consensus: { cluster_size: 3 } },
   },
   {

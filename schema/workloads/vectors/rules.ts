@@ -1,6 +1,7 @@
 /** Validation rules for the `vectors` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
+import { countAllowedCopies, countLargestCluster } from "../../rules/member-counts.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 import { computeIndexBudget, estimateVectorMemory } from "./memory.ts";
@@ -107,13 +108,19 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     severity: "error",
     description: "vectors.replication_factor must not exceed the number of members.",
     reads: ["system", "members", "vectors.replicationFactor"],
-    check: ({ system, members, vectors: { replicationFactor } }) =>
-      violationIf(system === "grape" && replicationFactor !== undefined && replicationFactor > members, {
+    check: (spec) => {
+      const {
+        system,
+        vectors: { replicationFactor },
+      } = spec;
+      const members = countAllowedCopies(spec);
+      return violationIf(system === "grape" && replicationFactor !== undefined && replicationFactor > members, {
         path: "vectors.replicationFactor",
         message:
           "replication_factor exceeds the number of members, but each replica of a shard needs a different member",
         want: `at most ${members}, the number of members`,
-      }),
+      });
+    },
     counterexample: { system: "grape", vectors: { replication_factor: 3 } },
   },
   {
@@ -140,7 +147,14 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     severity: "warning",
     description: "Weaviate has no TLS between members, so its ports must be closed to everyone else.",
     reads: ["system", "members", "consensus.mode", "vectors.weaviate", "target"],
-    check: ({ system, members, consensus, vectors: { weaviate }, target }) => {
+    check: (spec) => {
+      const {
+        system,
+        consensus,
+        vectors: { weaviate },
+        target,
+      } = spec;
+      const members = countLargestCluster(spec);
       const { enabled, port, raftPort } = weaviate;
       const isolation = {
         kubernetes: target.kubernetes.networkPolicies.enabled
