@@ -1,9 +1,11 @@
 /** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseSize } from "../../kit/size.ts";
+import { countAllowedCopies } from "../../rules/member-counts.ts";
 import { threeRegions } from "../../rules/region-examples.ts";
 import { checkEach, checkUnique, type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
+import { patternRule } from "./patterns.ts";
 import { hasKeepOption } from "./tag-options.ts";
 import { getCachePrefix, getUpstreamUrl } from "./upstreams.ts";
 
@@ -141,6 +143,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
       ),
     counterexample: { artifacts: { retention: { tags: [exampleTags] } } },
   },
+  patternRule,
   {
     id: "upstreams-are-valid",
     severity: "error",
@@ -254,8 +257,13 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     severity: "error",
     description: "With the filesystem backend, artifacts.replication_factor must not exceed the number of members.",
     reads: ["system", "members", "artifacts.replicationFactor", "artifacts.storage.backend"],
-    check: ({ system, members, artifacts: { replicationFactor, storage } }) =>
-      violationIf(
+    check: (spec) => {
+      const {
+        system,
+        artifacts: { replicationFactor, storage },
+      } = spec;
+      const members = countAllowedCopies(spec);
+      return violationIf(
         system === "maif" &&
           storage.backend === "filesystem" &&
           replicationFactor !== undefined &&
@@ -266,7 +274,8 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
             "replication_factor exceeds the number of members, but each copy of a block needs a different member",
           want: `at most ${members}, the number of members`,
         },
-      ),
+      );
+    },
     counterexample: { system: "maif", artifacts: { replication_factor: 3 } },
   },
   {

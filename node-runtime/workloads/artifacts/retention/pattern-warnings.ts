@@ -1,4 +1,5 @@
 /** Finds the patterns of tag rules that match nothing. Such a rule protects or deletes less than its author expects. Pure. */
+import { looksLikeRegularExpression } from "@quorumkit/schema/internal/workloads/artifacts/patterns.ts";
 import type { TagSelector } from "@quorumkit/schema/internal/workloads/artifacts/tag-options.ts";
 import { matchesAny, quote } from "../input/names.ts";
 import type { Policy } from "./state.ts";
@@ -42,7 +43,9 @@ export class PatternWarnings {
     return this.#rules.flatMap(({ path, patterns, hasRepository }) => {
       const warn = (field: keyof TagSelector, what: string): string[] =>
         patterns[field].map((pattern) => {
-          const hint = pattern.includes(".*") ? "; it is not a regular expression, so its dot matches only a dot" : "";
+          const hint = looksLikeRegularExpression(pattern)
+            ? "; it is not a regular expression, so its dot matches only a dot"
+            : "";
           return `${path}.${field}: ${quote(pattern)} matches no ${what}${hint}`;
         });
       return [
