@@ -15,7 +15,7 @@ config:
       heartbeat_interval: 200ms
     resources:
       requests: { cpu: 100m, memory: 256Mi, storage: 10Gi }
-      limits: { cpu: "1", memory: 1Gi }
+      limits: { memory: 1Gi }
     storage:
       max_size: 8GB
     load_balancer:

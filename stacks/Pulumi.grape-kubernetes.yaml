@@ -15,7 +15,7 @@ config:
       heartbeat_interval: 200ms
     resources:
       requests: { cpu: 100m, memory: 512Mi, storage: 10Gi }
-      limits: { cpu: "1", memory: 2Gi }
+      limits: { memory: 2Gi }
     storage:
       max_size: 8GB
     # Backups of several members on Kubernetes need a bucket; see docs/backups.md.

@@ -5,14 +5,13 @@
 name: coordinator
 system: coordinator
 preset: production
-members: 3
 consensus:
   # Cloud volumes have occasional latency spikes, so the election timeout is longer than the 300ms that suits a LAN.
   election_timeout: 2s
   heartbeat_interval: 200ms
 resources:
   requests: { cpu: 500m, memory: 512Mi, storage: 10Gi }
-  limits: { cpu: "2", memory: 1Gi }
+  limits: { memory: 1Gi }
 storage:
   # Keep this below the size of the volume.
   max_size: 8GB
@@ -26,10 +25,12 @@ regions:
   mode: standby
   # Route 53 health checks come from the internet, so each load balancer is public. It requires TLS and authentication.
   dns: { host: coordinator.example.com, zone: example.com }
+  # Each region has its own number of members, and a top-level `members` has no effect.
   # Each region uses an existing Kubernetes cluster. Add platform: eks to a region to have the stacks create it (docs/aws.md).
   list:
     - name: us-west
       role: primary
+      members: 3
       provider: aws
       exposure: public
       machines: { region: us-west-2 }
@@ -39,6 +40,7 @@ regions:
       domain: us-west.internal.example.com
       backups: { bucket: coordinator-backups-us-west, copy_to: us-east }
     - name: us-east
+      members: 3
       provider: aws
       exposure: public
       machines: { region: us-east-1 }
@@ -48,6 +50,7 @@ regions:
       domain: us-east.internal.example.com
       backups: { bucket: coordinator-backups-us-east, copy_to: us-west }
     - name: eu-west
+      members: 3
       provider: aws
       exposure: public
       machines: { region: eu-west-1 }

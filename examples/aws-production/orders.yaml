@@ -3,14 +3,13 @@
 name: orders
 system: coordinator
 preset: production
-members: 3
 consensus:
   # Cloud volumes have occasional latency spikes.
   election_timeout: 2s
   heartbeat_interval: 200ms
 resources:
   requests: { cpu: 500m, memory: 512Mi, storage: 10Gi }
-  limits: { cpu: "2", memory: 1Gi }
+  limits: { memory: 1Gi }
 storage: { max_size: 8GB }
 backup:
   storage: { type: s3 }
@@ -23,6 +22,7 @@ regions:
   list:
     - name: us-west
       role: primary
+      members: 3
       platform: eks
       exposure: public
       machines: { region: us-west-2 }
@@ -32,6 +32,7 @@ regions:
       domain: us-west.internal.orders.example.com
       backups: { copy_to: us-east }
     - name: us-east
+      members: 3
       platform: eks
       exposure: public
       machines: { region: us-east-1 }
@@ -41,6 +42,7 @@ regions:
       domain: us-east.internal.orders.example.com
       backups: { copy_to: us-west }
     - name: eu-west
+      members: 3
       platform: eks
       exposure: public
       machines: { region: eu-west-1 }

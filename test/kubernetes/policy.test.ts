@@ -164,7 +164,7 @@ async function productionObjects(): Promise<PlannedObject[]> {
   const { cluster, overrides } = readPlainStack(path, await readFile(join(root, path), "utf8"), root);
   // The stack names its buckets by region.
   const backup = { storage: { type: "s3", bucket: "coordinator-backups", region: "us-west-2" } } as const;
-  const { value: plan, errors } = planKubernetes({ ...cluster, regions: {}, backup }, undefined, overrides);
+  const { value: plan, errors } = planKubernetes({ ...cluster, members: 3, regions: {}, backup }, undefined, overrides);
   assert.deepEqual(errors, []);
   assert.ok(plan);
   const { secretNames } = getRequiredMaterials(plan);

@@ -1,6 +1,6 @@
 /** Reads this repository's stack files. */
 import { join } from "node:path";
-import { mapAt } from "@quorumkit/schema";
+import { listMaps, mapAt } from "@quorumkit/schema/internal/kit/maps.ts";
 import { readCluster } from "../../components/plan/stack-file/cluster.ts";
 import { parseStackText, specKey } from "../../components/plan/stack-file/config.ts";
 import { readTextFile } from "../../components/plan/stack-file/project.ts";
@@ -15,5 +15,10 @@ export function readStackCluster(
   const path = join(root, "stacks", `Pulumi.${stack}.yaml`);
   const file = parseStackText(readTextFile(path));
   const cluster = mapAt(readCluster(file.config, file, readSharedSpec(path, file.config[specKey])).wire);
-  return Object.fromEntries(Object.entries(cluster).filter(([key]) => regions || key !== "regions"));
+  if (regions) return cluster;
+  const { regions: _omitted, ...alone } = cluster;
+  const { here, list } = mapAt(cluster, "regions");
+  const members = listMaps(list).find(({ name }) => name === here)?.["members"];
+  // A region on its own keeps its size.
+  return members === undefined ? alone : { ...alone, members };
 }

@@ -137,7 +137,7 @@ describe("client addresses", () => {
   });
 
   test("health checks get a port of their own if the NLB's subnets are not clients", () => {
-    const stretched = layer(withoutDns(), { regions: { mode: "stretched" }, backup: { enabled: false } });
+    const stretched = layer(withoutDns(), { members: 3, regions: { mode: "stretched" }, backup: { enabled: false } });
     for (const planned of [plan(eks, officeOnly), plan(stretched, officeOnly)]) {
       const port = Number(annotationsOf(planned, "public")[`${aws}healthcheck-port`]);
       const reaches = (number: number) =>
