@@ -15,7 +15,9 @@ test("no shipped stack, and no node config planned from it, sets an option that 
     const { plan, problems } = await readStack(openStack(stack, { directory }));
     assert.ok(plan, stack);
     const ofNodes = plan.nodes.flatMap(({ config }) => readNodeConfig(toWire(nodeConfigSchema, config)).warnings);
-    const idle = [...problems, ...ofNodes].filter(({ rule }) => rule === "retired" || rule === "other-target");
+    const idle = [...problems, ...ofNodes].filter(({ rule }) =>
+      ["retired", "other-target", "no-effect"].includes(rule),
+    );
     assert.deepEqual(idle, [], stack);
   }
 });

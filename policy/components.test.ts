@@ -20,7 +20,6 @@ describe("no policy objects to", () => {
     "five members with gateways": {
       ...kubernetes,
       members: 5,
-      gateways: 2,
       autoscaling: { enabled: true, maxGateways: 3 },
     },
     "maif on Kubernetes": { ...kubernetes, system: "maif" },

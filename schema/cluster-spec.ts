@@ -21,6 +21,8 @@ import { systemNames, systemPresets } from "./presets/systems.ts";
 import { secureDefaultPaths, secureDefaults } from "./reach.ts";
 import { capRequestsToLimits } from "./resource-requests.ts";
 import { clusterRules } from "./rules/all.ts";
+import { ignoringModes } from "./rules/ignored-options/all.ts";
+import { findIgnoredOptions } from "./rules/ignored-options/warnings.ts";
 import { sharedSections, workloadClusterSections } from "./sections.ts";
 import { workloads } from "./workloads/index.ts";
 
@@ -115,13 +117,13 @@ export function readClusterArgs(args: unknown, componentKind?: TargetKind): Vali
           { resources: capRequestsToLimits(parsed.value.resources) },
           ...workloads.map(({ clusterDefaults }) => clusterDefaults?.(parsed.value) ?? {}),
         );
-  const validation = validateOver(
-    clusterSpecModel,
-    layer(secure ?? {}, presets, derived),
-    given,
-    secure ? [] : secureDefaultPaths,
-  );
-  return withInactiveWarnings(clusterSpecSchema, validation, explicit, componentKind ?? validation.value?.target.kind);
+  const inherited = layer(secure ?? {}, presets, derived);
+  const validation = validateOver(clusterSpecModel, inherited, given, secure ? [] : secureDefaultPaths);
+  const { value: spec } = validation;
+  const read = withInactiveWarnings(clusterSpecSchema, validation, explicit, componentKind ?? spec?.target.kind);
+  if (spec === undefined) return read;
+  const ignored = findIgnoredOptions(ignoringModes, { schema: clusterSpecSchema, spec, given: explicit, inherited });
+  return { ...read, warnings: [...read.warnings, ...ignored] };
 }
 
 /** The secure defaults depend on the target, so it must be the one that is deployed. Invalid values are left for validation. */

@@ -67,7 +67,7 @@ describe("rules", () => {
     test(`the counterexample of ${rule.id} violates only that rule`, () => {
       const { errors, warnings } = readClusterSpec(layer(smallestSpec, rule.counterexample));
       const found = [...errors, ...(rule.severity === "warning" ? warnings : [])]
-        .filter(({ rule: id }) => id !== "other-target")
+        .filter(({ rule: id }) => id !== "other-target" && id !== "no-effect")
         .map(({ rule: id, severity }) => ({ id, severity }));
       assert.deepEqual(found, [{ id: rule.id, severity: rule.severity }]);
     });

@@ -62,7 +62,8 @@ for (const { name, spec, reach, auth, tls } of [
 ]) {
   test(`${name}: exposed endpoints are secure by default`, () => {
     const { value, errors, warnings } = readClusterSpec({ name: "orders", system: "coordinator", ...spec });
-    assert.deepEqual([errors, warnings], [[], []]);
+    // Some cases set an address that the target ignores, to show that it exposes nothing.
+    assert.deepEqual([errors, warnings.filter(({ rule }) => rule !== "no-effect")], [[], []]);
     assert.ok(value !== undefined);
     assert.deepEqual([getNetworkExposure(value), value.security.auth.enabled], [reach, auth]);
     assert.deepEqual([value.api.tls.enabled, value.loadBalancer.tls.enabled], tls);

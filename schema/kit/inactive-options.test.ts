@@ -27,7 +27,7 @@ test("a retired option gets one warning for all list items, without values", () 
     role: name === "east" ? "primary" : "secondary",
     capacity: { cpu: 8 },
   }));
-  const [warning, ...others] = spec({ regions: { list } }).warnings;
+  const [warning, ...others] = spec({ regions: { list } }).warnings.filter(({ rule }) => rule !== "no-effect");
   assert.match(warning?.message ?? "", /^regions.list\[0].capacity.cpu, regions.list\[1].capacity.cpu are retired/);
   assert.deepEqual([warning?.path, warning?.got, others], ["regions.list[0].capacity.cpu", undefined, []]);
 });

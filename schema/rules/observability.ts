@@ -8,31 +8,6 @@ const receivers = "observability.alertmanager.receivers";
 
 export const observabilityRules: readonly Rule<ClusterSpec>[] = [
   {
-    id: "custom-alerts-need-alerting",
-    severity: "warning",
-    description: "Custom alert rules are loaded only if monitoring, alerting and Prometheus are enabled.",
-    reads: [
-      "observability.alerts.rules",
-      "observability.prometheus.enabled",
-      "monitoring.enabled",
-      "monitoring.alertingEnabled",
-    ],
-    check: ({ monitoring, observability: { alerts, prometheus } }) =>
-      violationIf(
-        alerts.rules.length > 0 && !(monitoring.enabled && monitoring.alertingEnabled && prometheus.enabled),
-        {
-          path: "observability.alerts.rules",
-          message: "the custom alert rules have no effect, because monitoring, alerting or Prometheus is disabled",
-          want: "monitoring.enabled, monitoring.alerting_enabled and observability.prometheus.enabled set to true",
-        },
-      ),
-    counterexample: {
-      target: { kind: "compose" },
-      monitoring: { alerting_enabled: false },
-      observability: { alerts: { rules: [{ alert: "Down", expr: "up == 0" }] } },
-    },
-  },
-  {
     id: "receiver-has-its-destination",
     severity: "error",
     description: "A webhook or slack receiver requires url, and a pagerduty receiver requires key.",

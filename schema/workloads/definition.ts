@@ -2,6 +2,7 @@
 import type { z } from "zod";
 import type { ClusterSpec } from "../cluster-spec.ts";
 import type { MetricDefinition } from "../metrics/definition.ts";
+import type { OptionUse } from "../rules/ignored-options/mode.ts";
 import type { Rule } from "../rules/rule.ts";
 import type { SharedConfig } from "../sections.ts";
 import type { ClusterEngineSpec, EngineSpec, VolumeSpec } from "./engine.ts";
@@ -85,6 +86,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   rules?: readonly Rule<SharedConfig>[];
   /** Validation rules for cluster specs only. */
   clusterRules?: readonly Rule<ClusterSpec>[];
+  /** Where its options have no effect, for the warnings about them. */
+  optionUse?: OptionUse;
   /** Paths of the options that list regions, which must exist in `regions.list`. */
   regionOptions?: readonly string[];
   /** Whether a region that stores data can serve all of it. Default: true. */

@@ -95,7 +95,11 @@ async function changeByHand(): Promise<void> {
 
 test("the kit and its policies emit no warnings in the first update", () => {
   // Pulumi warns about plugins from PATH, and about a Deployment whose pods are still starting.
-  assert.doesNotMatch(created, /warning: (?!using pulumi-|\[MinimumReplicasUnavailable\])|\[advisory\]/);
+  // This test turns off etcd, backups and Prometheus, which leaves some options of the stack without an effect.
+  assert.doesNotMatch(
+    created,
+    /warning: (?!using pulumi-|\[MinimumReplicasUnavailable\]|.* no effect, because)|\[advisory\]/,
+  );
 });
 
 test("added annotations, labels and the replicas of an autoscaler are not drift", async () => {

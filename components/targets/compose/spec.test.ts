@@ -74,7 +74,7 @@ test("reports all unsupported options at once", () => {
 
 test("a node writes only to its volume", () => {
   const outside = { artifacts: { storage: { directory: "/srv/artifacts" } }, recovery: { dir: "/srv/recovery" } };
-  const { value, warnings } = planCompose({ ...smallest, ...outside });
+  const { value, warnings } = planCompose({ ...smallest, system: "maif", ...outside });
   assert.ok(value, "the node runs without them");
   assert.deepEqual(
     warnings.map(({ path }) => path),

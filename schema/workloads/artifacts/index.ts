@@ -3,6 +3,7 @@ import type { TypedWorkload } from "../definition.ts";
 import { data } from "./data.ts";
 import { artifactMetrics } from "./metrics.ts";
 import { artifacts } from "./options.ts";
+import { optionUse } from "./option-use.ts";
 import { storesAllData } from "./placement.ts";
 import { registry } from "./registry.ts";
 import { routes } from "./routes.ts";
@@ -23,6 +24,7 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
     storage.backend === "s3" || (restore !== undefined && storage.s3.bucket !== undefined) ? storage.s3 : undefined,
   egress: ({ artifacts: { upstreams = [] } }) => upstreams.map(getUpstreamUrl),
   rules,
+  optionUse,
   clusterRules,
   regionOptions: ["artifacts.placement.specificRegions", "artifacts.placement.onPremisesRegions"],
   storesAllData,

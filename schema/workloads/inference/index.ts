@@ -4,6 +4,7 @@ import { ollama } from "./engine.ts";
 import { genAiMetrics, inferenceMetrics } from "./metrics.ts";
 import { modelServers } from "./model-servers.ts";
 import { inference } from "./options.ts";
+import { optionUse } from "./option-use.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
@@ -24,6 +25,7 @@ export const inferenceWorkload: TypedWorkload<typeof shape> = {
   data,
   routes,
   rules,
+  optionUse,
   clusterRules,
   clusterDefaults: (spec) => ({ modelServers: capRequestsToLimits(spec.modelServers) }),
   queue: { metric: inferenceMetrics.queued, scope: "node" },

@@ -1,6 +1,7 @@
 import type { TypedWorkload } from "../definition.ts";
 import { taskMetrics } from "./metrics.ts";
 import { tasks } from "./options.ts";
+import { optionUse } from "./option-use.ts";
 import { rateLimitErrors, table } from "./routes.ts";
 import { rules } from "./rules.ts";
 import { system } from "./system.ts";
@@ -28,5 +29,6 @@ export const tasksWorkload: TypedWorkload<typeof shape> = {
     "tasks:read": "data:read",
   },
   rules,
+  optionUse,
   queue: { metric: taskMetrics.tasks, labels: { status: "pending" }, scope: "cluster" },
 };

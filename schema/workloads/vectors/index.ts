@@ -4,6 +4,7 @@ import { data } from "./data.ts";
 import { weaviate } from "./engine.ts";
 import { vectorMetrics } from "./metrics.ts";
 import { vectors } from "./options.ts";
+import { optionUse } from "./option-use.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
@@ -17,6 +18,7 @@ export const vectorsWorkload: TypedWorkload<typeof shape> = {
   clusterEngine: weaviate,
   routes,
   rules,
+  optionUse,
   clusterRules,
   implicitValues: { "vectors.replicationFactor": ({ members }) => Math.min(defaultReplicationFactor, members) },
 };
