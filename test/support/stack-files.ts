@@ -1,6 +1,6 @@
 /** Reads this repository's stack files. */
 import { join } from "node:path";
-import { listMaps, mapAt } from "@quorumkit/schema/internal/kit/maps.ts";
+import { listMaps, mapAt, without } from "@quorumkit/schema/internal/kit/maps.ts";
 import { readCluster } from "../../components/plan/stack-file/cluster.ts";
 import { parseStackText, specKey } from "../../components/plan/stack-file/config.ts";
 import { readTextFile } from "../../components/plan/stack-file/project.ts";
@@ -16,7 +16,7 @@ export function readStackCluster(
   const file = parseStackText(readTextFile(path));
   const cluster = mapAt(readCluster(file.config, file, readSharedSpec(path, file.config[specKey])).wire);
   if (regions) return cluster;
-  const { regions: _omitted, ...alone } = cluster;
+  const alone = mapAt(without(cluster, ["regions"]));
   const { here, list } = mapAt(cluster, "regions");
   const members = listMaps(list).find(({ name }) => name === here)?.["members"];
   // A region on its own keeps its size.
