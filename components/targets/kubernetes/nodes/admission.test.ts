@@ -78,6 +78,7 @@ test("finds each checked option at the right position in a node's file", () => {
       "artifacts.replication_factor",
       "artifacts.retention.keep_versions",
       "artifacts.retention.max_age",
+      "artifacts.garbage_collection.undelete_window",
     ],
   );
   assert.equal(findValue(file, "monitoring.log_level"), "info");
