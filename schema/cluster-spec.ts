@@ -25,6 +25,8 @@ import { ignoringModes } from "./rules/ignored-options/all.ts";
 import { findIgnoredOptions } from "./rules/ignored-options/warnings.ts";
 import { sharedSections, workloadClusterSections } from "./sections.ts";
 import { workloads } from "./workloads/index.ts";
+import { hides, weakens } from "./kit/impact.ts";
+import { changed, lowered } from "./kit/triggers.ts";
 
 /** The zod schema of a cluster spec. */
 export const clusterSpecSchema = section(
@@ -33,6 +35,7 @@ export const clusterSpecSchema = section(
     name: option(dnsLabel(), {
       description: "Name of the cluster. It is the prefix of node and resource names.",
       apply: "migrate",
+      impact: hides(changed, "the data of the old cluster"),
       decides: [...targetKinds, "global"],
       example: "orders",
     }),
@@ -40,29 +43,34 @@ export const clusterSpecSchema = section(
       description:
         "System that the cluster runs. It determines the workload, ports, API paths, metric prefix and defaults.",
       apply: "migrate",
+      impact: hides(changed, "the data of the old system"),
       decides: targetKinds,
       example: "coordinator",
     }),
     preset: option(z.enum(environmentNames).optional(), {
       description: "Environment preset. Its values override the system's defaults.",
       apply: "hot",
+      impact: "none",
       decides: targetKinds,
     }),
     size: option(z.enum(sizeNames).optional(), {
       description: "Cluster size preset. Its values override those of the environment preset.",
       apply: "hot",
+      impact: "none",
       decides: targetKinds,
     }),
     members: option(z.int().min(1).max(7).default(1), {
       description: "Number of members, the nodes that vote and store data: 1, 3, 5 or 7.",
       unit: "nodes",
       apply: "rolling",
+      impact: weakens(lowered, "redundancy"),
       decides: targetKinds,
     }),
     gateways: option(z.int().min(0).max(100).default(0), {
       description: "Number of gateways, the stateless nodes that serve the API from the members' store.",
       unit: "nodes",
       apply: "hot",
+      impact: "none",
       decides: targetKinds,
     }),
     target: target.prefault({}),
@@ -104,6 +112,31 @@ export function readClusterSpec(input: unknown): Validation<ClusterSpec> {
  * @param componentKind the component's target, which takes the place of `target.kind`
  */
 export function readClusterArgs(args: unknown, componentKind?: TargetKind): Validation<ClusterSpec> {
+  const { explicit, given, defaults, unreliable } = prepareArgs(args, componentKind);
+  const validation = validateOver(clusterSpecModel, defaults, given, unreliable);
+  const { value: spec } = validation;
+  const read = withInactiveWarnings(clusterSpecSchema, validation, explicit, componentKind ?? spec?.target.kind);
+  if (spec === undefined) return read;
+  const sources = { schema: clusterSpecSchema, spec, given: explicit, inherited: defaults };
+  return { ...read, warnings: [...read.warnings, ...findIgnoredOptions(ignoringModes, sources)] };
+}
+
+/** Reads args to compare them, not to deploy them. The rules do not apply, and invalid and unknown options are dropped. */
+export function readClusterArgsLeniently(args: object, componentKind: TargetKind): ClusterSpec | undefined {
+  const { given, defaults } = prepareArgs(args, componentKind);
+  return isMap(given) ? parsePartially(clusterSpecModel, layer(defaults, given))?.value : undefined;
+}
+
+interface PreparedArgs {
+  explicit: unknown;
+  /** With the values that the hosts imply. */
+  given: unknown;
+  defaults: Record<string, unknown>;
+  /** The options whose defaults could not be determined. */
+  unreliable: string[];
+}
+
+function prepareArgs(args: unknown, componentKind: TargetKind | undefined): PreparedArgs {
   const explicit = withTargetKind(withPlatformDefaults(fromArgs(clusterSpecSchema, args)), componentKind);
   const given = withHostDefaults(explicit);
   const presets = fromArgs(clusterSpecSchema, mergePresets(given)) as Record<string, unknown>;
@@ -117,13 +150,8 @@ export function readClusterArgs(args: unknown, componentKind?: TargetKind): Vali
           { resources: capRequestsToLimits(parsed.value.resources) },
           ...workloads.map(({ clusterDefaults }) => clusterDefaults?.(parsed.value) ?? {}),
         );
-  const inherited = layer(secure ?? {}, presets, derived);
-  const validation = validateOver(clusterSpecModel, inherited, given, secure ? [] : secureDefaultPaths);
-  const { value: spec } = validation;
-  const read = withInactiveWarnings(clusterSpecSchema, validation, explicit, componentKind ?? spec?.target.kind);
-  if (spec === undefined) return read;
-  const ignored = findIgnoredOptions(ignoringModes, { schema: clusterSpecSchema, spec, given: explicit, inherited });
-  return { ...read, warnings: [...read.warnings, ...ignored] };
+  const defaults = layer(secure ?? {}, presets, derived);
+  return { explicit, given, defaults, unreliable: secure ? [] : secureDefaultPaths };
 }
 
 /** The secure defaults depend on the target, so it must be the one that is deployed. Invalid values are left for validation. */

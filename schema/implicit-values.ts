@@ -59,6 +59,7 @@ export const implicitDefaults: Readonly<Record<string, (config: NodeConfig) => u
   "monitoring.metricsHost": ({ api }) => api.host,
   "tasks.retention.failedTasks": ({ tasks }) => tasks.retention.finishedTasks,
   "tasks.retention.maxFailedTasks": ({ tasks }) => tasks.retention.maxFinishedTasks,
+  "artifacts.garbageCollection.undeleteWindow": ({ artifacts }) => artifacts.garbageCollection.gracePeriod,
   "backup.keep.minimum": () => defaultMinimumBackups,
   "backup.storage.path": (config) => fromDataDir(config, "-backups"),
   "backup.storage.prefix": ({ cluster }) => cluster.name,

@@ -16,6 +16,8 @@ import { isSystemName, systemNames, systemPresets } from "./presets/systems.ts";
 import { capRequestsToLimits } from "./resource-requests.ts";
 import { nodeRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
+import { hides } from "./kit/impact.ts";
+import { changed } from "./kit/triggers.ts";
 
 /** The zod schema of a node config. */
 export const nodeConfigSchema = section(
@@ -24,6 +26,7 @@ export const nodeConfigSchema = section(
     system: option(z.enum(systemNames), {
       description: "System that the node runs.",
       apply: "migrate",
+      impact: hides(changed, "the data of the old system"),
       example: "coordinator",
     }),
     node,

@@ -16,6 +16,13 @@ const losing = "{ kind: local-cluster, local_cluster: { keep_data: false } }";
 const compose = (image: string) =>
   file().replace("{ kind: local-cluster }", `{ kind: compose, compose: { image: ${image} } }`);
 const token = (secure: string) => file(`security: { admin_token: { secure: "${secure}" } }`);
+const keys = (...entries: string[]) =>
+  file(`security: { api_keys: [${entries.map((entry) => `{ permissions: [read], ${entry} }`).join(", ")}] }`);
+const encryptedKey = (name: string) => `name: ${name}, key: { secure: "v1:${name}" }`;
+const hosts = (network: number) => {
+  const list = [1, 2, 3].map((host) => `{ name: h${host}, address: 10.0.${network}.${host} }`).join(", ");
+  return file().replace("{ kind: local-cluster }", `{ kind: hosts, hosts: { list: [${list}] } }`);
+};
 const since = (before: StackSource | undefined, inputs: string[] = []) => ({ before, inputs });
 
 const cases: [string, string | undefined, string, Verdict, RegExp][] = [
@@ -30,6 +37,24 @@ const cases: [string, string | undefined, string, Verdict, RegExp][] = [
     /^tasks\.retention\.finished_tasks is lowered/,
   ],
   ["a longer retention", file(), file("tasks: { retention: { finished_tasks: 9d } }"), "hot", /reload/],
+  ["a renamed key", keys("name: ci"), keys("name: ci-runner"), "revokes-access", /^The key `ci` is revoked, which/],
+  ["an added key", keys("name: ci"), keys("name: ci", "name: web"), "hot", /^Nodes reload/],
+  [
+    "an added encrypted key",
+    keys(encryptedKey("b")),
+    keys(encryptedKey("a"), encryptedKey("b")),
+    "unknown",
+    /^The effect/,
+  ],
+  ["the API port", file(), file("api: { port: 8085 }"), "revokes-access", /^api\.port is changed.*one at a time/],
+  [
+    "the API port behind a load balancer",
+    compose("a"),
+    `${compose("a")}    api: { port: 8085 }\n`,
+    "rolls-nodes",
+    /port/,
+  ],
+  ["new addresses for all hosts", hosts(0), hosts(1), "unknown", /^(?!.*keep serving).*hides all data/],
   ["more members", file(), grown, "hot", /shop-4 and shop-5 join/],
   ["a single coordinator that grows", single("coordinator"), file(), "refused", /consensus\.engine/],
   [
@@ -92,6 +117,16 @@ test("a change to the program or the lock file is not known, and options are sti
   );
   assert.deepEqual([verdict, options.length], ["unknown", 1]);
   assert.match(reason, /change to package-lock\.json/);
+});
+
+test("a weakened protection is one warning, however many nodes it concerns", async () => {
+  const [before, after] = [true, false].map((on) => ({ text: file(`security: { audit: { enabled: ${on} } }`) }));
+  const { verdict, warnings } = await compareFiles("prod", since(before), after ?? assert.fail());
+  assert.equal(verdict, "hot");
+  assert.deepEqual(
+    warnings.filter((warning) => warning.includes("weakens")),
+    ["security.audit.enabled is disabled, which weakens auditing."],
+  );
 });
 
 test("names encrypted values but never shows them", async () => {

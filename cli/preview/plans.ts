@@ -1,15 +1,18 @@
 /** Compares two versions of a stack file without Pulumi. Inspects neither the state nor the nodes. */
 import {
   canonicalJson,
-  type Change,
   clusterSpecSchema,
   listChanges,
   mapAt,
+  type NodeConfig,
   nodeConfigSchema,
   readLocated,
   strongestApply,
+  toWire,
+  valueAt,
+  withoutSecrets,
 } from "@quorumkit/schema";
-import { listDataDeletions } from "@quorumkit/schema/internal/data-deletions.ts";
+import { listNodeImpacts, listSpecImpacts } from "@quorumkit/schema/internal/impacts.ts";
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
 import { moveAdvice } from "@quorumkit/components/internal/plan/move-advice.ts";
@@ -25,7 +28,14 @@ import type { StackFileProblem } from "@quorumkit/components/internal/plan/stack
 import { isGlobal, readStack, type StackSource, type TargetPlan } from "../stack.ts";
 import { type ClusterEvaluation, evaluateClusters, formatList, type NodeChange, type NodeOption } from "./clusters.ts";
 import { compareNamed } from "./engine/monitoring-changes.ts";
-import { minimalPreview, unknownFindings, type Finding, type StackPreview, summarize } from "./report.ts";
+import {
+  minimalPreview,
+  unknownFindings,
+  type Finding,
+  reportImpacts,
+  type StackPreview,
+  summarize,
+} from "./report.ts";
 import { describeChange } from "./values.ts";
 
 /** The version that a stack is compared with. */
@@ -59,13 +69,24 @@ export async function compareFiles(
   if (now.plan === undefined) return unknown("The options that determine the cluster's layout are encrypted.");
   if (old.plan === undefined)
     return unknown("The stack file in the base commit could not be read, so the current deployment is unknown.");
-  const { findings, options, order, warnings } = comparePlans(old.plan, now.plan);
+  // Placeholders are numbered, so they stand for the same values only if the same options are encrypted.
+  const [from, to] =
+    old.encrypted.join() === now.encrypted.join() ? [old.plan, now.plan] : [maskPlan(old.plan), maskPlan(now.plan)];
+  const { findings, options, order, warnings } = comparePlans(from, to);
   return {
     ...result,
     ...summarize([...findings, ...opaque]),
     options,
     order,
     warnings: [...result.warnings, ...warnings],
+  };
+}
+
+function maskPlan(plan: TargetPlan): TargetPlan {
+  return {
+    ...plan,
+    spec: withoutSecrets(clusterSpecSchema, plan.spec) as TargetPlan["spec"],
+    nodes: plan.nodes.map((node) => ({ ...node, config: withoutSecrets(nodeConfigSchema, node.config) as NodeConfig })),
   };
 }
 
@@ -118,7 +139,7 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
     return only({ verdict: "unknown", reason: `target.kind changes from ${from} to ${to}. ${moveAdvice}.` });
   const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));
   const nodes = [
-    ...after.nodes.map((node) => toNodeChange(node, before.nodes)),
+    ...after.nodes.map((node) => toNodeChange(node, before.nodes, to === "hosts")),
     ...leaving.map(({ id, role }): NodeChange => ({ id, member: role === "member", outcome: "leaves", options: [] })),
   ];
   const evaluation = evaluateClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
@@ -141,13 +162,15 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   const others = changed.filter(
     (path) => !evaluatedOptions.includes(path) && !(isGlobal(after.spec) && regionalOptions.test(path)),
   );
-  const deletions = staying
-    .flatMap(([old, now]) => listDataDeletions(old, now))
-    .map((reason): Finding => ({ verdict: "deletes-data", reason }));
+  const impacts = reportImpacts([
+    ...listSpecImpacts(before.spec, after.spec),
+    ...staying.flatMap(([old, now]) => listNodeImpacts(old, now)),
+  ]);
   return {
     ...evaluation,
+    warnings: [...impacts.warnings, ...evaluation.warnings],
     findings: [
-      ...deletions,
+      ...impacts.findings,
       ...evaluation.findings,
       ...findDataLoss(before, leaving, changed),
       ...unknownEffects(others),
@@ -171,29 +194,23 @@ function findDataLoss(
   ];
 }
 
-function toNodeChange({ id, role, config }: PlannedNode, before: readonly PlannedNode[]): NodeChange {
-  const old = before.find((node) => node.id === id);
-  const changes = old === undefined ? [] : listChanges(nodeConfigSchema, old.config, config);
+function toNodeChange(
+  { id, role, config }: PlannedNode,
+  before: readonly PlannedNode[],
+  isOnHost: boolean,
+): NodeChange {
+  const member = role === "member";
+  const old = before.find((node) => node.id === id)?.config;
+  if (old === undefined) return { id, member, outcome: "starts", options: [] };
+  const changes = listChanges(nodeConfigSchema, old, config);
   const hot = strongestApply(changes) === "hot";
-  const outcome = old === undefined ? "starts" : changes.length === 0 ? "stays" : hot ? "reloads" : "restarts";
-  return {
-    id,
-    member: role === "member",
-    outcome,
-    options: changes.flatMap((change) => toNodeOptions(change, hot)),
-  };
-}
-
-function toNodeOptions({ path, apply, before, after }: Change, hot: boolean): NodeOption[] {
-  const effect = describeChangeEffect({ apply }, hot ? "reload" : "restart");
-  return formatChange(path, before, after).map((texts) => ({ ...texts, apply, effect }));
-}
-
-/** The values are JSON, except for `(none)` and `(hidden)`. */
-function formatChange(option: string, before: string, after: string) {
-  try {
-    return describeChange(option, JSON.parse(before), JSON.parse(after));
-  } catch {
-    return [{ option, before, after }];
-  }
+  const wires = changes.length === 0 ? [] : [old, config].map((each) => toWire(nodeConfigSchema, each));
+  const options = changes.flatMap(({ path, apply }): NodeOption[] => {
+    const effect = describeChangeEffect({ apply }, hot ? "reload" : "restart");
+    const [from, to] = wires.map((wire) => valueAt(wire, path.split(".")));
+    return describeChange(path, from, to).map((row) => ({ ...row, apply, effect }));
+  });
+  if (isOnHost && old.node.address !== config.node.address)
+    return { id, member, outcome: "unknown", options, cause: "a node on a new host starts empty" };
+  return { id, member, outcome: changes.length === 0 ? "stays" : hot ? "reloads" : "restarts", options };
 }

@@ -1,4 +1,5 @@
 /** The result of `quorumkit preview`: plain data that is printed, stored as JSON and posted in comments. */
+import type { FoundImpact } from "@quorumkit/schema/internal/impacts.ts";
 
 /** Possible effects of a change on a running cluster, worst first. */
 export const verdicts = [
@@ -6,6 +7,7 @@ export const verdicts = [
   "refused",
   "unknown",
   "deletes-data",
+  "revokes-access",
   "interrupts-writes",
   "restarts-nodes",
   "rolls-nodes",
@@ -20,6 +22,7 @@ export const verdictTitles: Readonly<Record<Verdict, string>> = {
   refused: "pulumi up will reject this change",
   unknown: "impact unknown",
   "deletes-data": "deletes data",
+  "revokes-access": "revokes access",
   "interrupts-writes": "interrupts writes",
   "restarts-nodes": "disruptive restart",
   "rolls-nodes": "rolling restart",
@@ -101,16 +104,26 @@ export interface Finding {
 }
 
 /**
- * Returns the worst verdict, with all reasons. A rejected update does nothing, so only its own reasons count. Data loss is
- * listed first, even if "not known" outranks it.
+ * Returns the worst verdict, with all reasons. A rejected update does nothing, so only its own reasons count. Data loss and
+ * revoked access are listed first, even if `unknown` outranks them.
  */
 export function summarize(findings: readonly Finding[]): Finding {
   const verdict = worstVerdict(findings);
-  const rank = (finding: Finding) => (finding.verdict === "deletes-data" ? -1 : verdicts.indexOf(finding.verdict));
+  const order: readonly Verdict[] = ["deletes-data", "revokes-access", ...verdicts];
+  const rank = (finding: Finding) => order.indexOf(finding.verdict);
   const relevant = findings
     .filter((finding) => !["failed", "refused"].includes(verdict) || finding.verdict === verdict)
     .toSorted((one, other) => rank(one) - rank(other));
   return { verdict, reason: [...new Set(relevant.map(({ reason }) => reason))].filter(Boolean).join(" ") };
+}
+
+/** A weakened protection is a warning, and the other impacts are verdicts. Each is reported once. */
+export function reportImpacts(impacts: readonly FoundImpact[]): { findings: Finding[]; warnings: string[] } {
+  const findings = impacts.flatMap(({ kind, reason }) =>
+    kind === "weakens-protection" ? [] : [{ verdict: kind, reason }],
+  );
+  const warnings = impacts.filter(({ kind }) => kind === "weakens-protection").map(({ reason }) => reason);
+  return { findings, warnings: [...new Set(warnings)] };
 }
 
 export function unknownFindings(reasons: readonly string[]): Finding[] {

@@ -877,7 +877,7 @@ export interface MonitoringArgs {
   logFile?: Input<string>;
   /** Size at which log_file is rotated. Default: "10Mi". Range: 64Ki to 10Gi. Apply mode: rolling. */
   logMaxSize?: Input<string>;
-  /** Number of rotated log files to keep. Deletes data if lowered: the oldest log files. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. */
+  /** Number of rotated log files to keep. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. */
   logBackupCount?: Input<number>;
   /** Logs the Raft events of the node's managed etcd at level info: campaigns, votes, leader changes and membership changes. A single node with the embedded engine has none. Default: false. Apply mode: rolling. */
   logRaftEvents?: Input<boolean>;
@@ -886,7 +886,7 @@ export interface MonitoringArgs {
   tracing?: Input<MonitoringTracingArgs>;
   /** How often Prometheus scrapes the metrics. Default: "15s". Range: 1s to 10m. Apply mode: hot. */
   scrapeInterval?: Input<string>;
-  /** How long Prometheus retains metrics. Deletes data if lowered: older metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. */
+  /** How long Prometheus retains metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. */
   metricsRetention?: Input<string>;
   /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   alertingEnabled?: Input<boolean>;
@@ -914,7 +914,7 @@ export interface BackupArgs {
   enabled?: Input<boolean>;
   /** Cron schedule for full backups, in UTC. Default: "0 2 * * *". Apply mode: hot. */
   schedule?: Input<string>;
-  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Deletes data if lowered: older backups. Default: "30d". Range: 1d to 3650d. Apply mode: hot. */
+  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Default: "30d". Range: 1d to 3650d. Apply mode: hot. */
   retention?: Input<string>;
   keep?: Input<BackupKeepArgs>;
   delta?: Input<BackupDeltaArgs>;
@@ -926,13 +926,13 @@ export interface BackupArgs {
 
 /** Which full backups to keep, among those newer than backup.retention. One backup can count as the daily, weekly and monthly backup at once. Periods are in UTC, and weeks start on Monday. */
 export interface BackupKeepArgs {
-  /** Number of newest full backups to keep regardless of their age. Defaults to 3. Deletes data if lowered: expired full backups. Range: 1 to 1000. Unit: backups. Apply mode: hot. */
+  /** Number of newest full backups to keep regardless of their age. Defaults to 3. Range: 1 to 1000. Unit: backups. Apply mode: hot. */
   minimum?: Input<number>;
-  /** Number of daily backups to keep (the newest of each day that has a backup). Deletes data if lowered: older daily backups. Default: 7. Range: 1 to 3650. Unit: backups. Apply mode: hot. */
+  /** Number of daily backups to keep (the newest of each day that has a backup). Default: 7. Range: 1 to 3650. Unit: backups. Apply mode: hot. */
   daily?: Input<number>;
-  /** Number of weekly backups to keep (the newest of each week that has a backup). Deletes data if lowered: older weekly backups. Default: 4. Range: 0 to 520. Unit: backups. Apply mode: hot. */
+  /** Number of weekly backups to keep (the newest of each week that has a backup). Default: 4. Range: 0 to 520. Unit: backups. Apply mode: hot. */
   weekly?: Input<number>;
-  /** Number of monthly backups to keep (the newest of each month that has a backup). Deletes data if lowered: older monthly backups. Default: 1. Range: 0 to 120. Unit: backups. Apply mode: hot. */
+  /** Number of monthly backups to keep (the newest of each month that has a backup). Default: 1. Range: 0 to 120. Unit: backups. Apply mode: hot. */
   monthly?: Input<number>;
 }
 
@@ -942,7 +942,7 @@ export interface BackupDeltaArgs {
   enabled?: Input<boolean>;
   /** Time between incremental backups. This is the recovery point objective (RPO) if the whole cluster is lost. Default: "1m". Range: 5s to 1h. Apply mode: hot. */
   interval?: Input<string>;
-  /** How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too. Deletes data if lowered: older restore points. Default: "7d". Range: 1h to 365d. Apply mode: hot. */
+  /** How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too. Default: "7d". Range: 1h to 365d. Apply mode: hot. */
   retention?: Input<string>;
 }
 
@@ -1044,7 +1044,7 @@ export interface RecoveryArgs {
   enabled?: Input<boolean>;
   /** Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval. Default: "5m". Range: 10s to 24h. Apply mode: hot. */
   checkpointInterval?: Input<string>;
-  /** Maximum number of checkpoints to keep. Deletes data if lowered: the oldest checkpoints. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. */
+  /** Maximum number of checkpoints to keep. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. */
   maxCheckpoints?: Input<number>;
   /** Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory. Apply mode: rolling. */
   dir?: Input<string>;
@@ -1172,15 +1172,15 @@ export interface TasksRetryArgs {
 
 /** Retention of finished tasks and of the operations log. */
 export interface TasksRetentionArgs {
-  /** How long a completed or cancelled task is kept. Deletes data if lowered: older finished tasks and their results. Default: "7d". Range: 1m to 365d. Apply mode: hot. */
+  /** How long a completed or cancelled task is kept. Default: "7d". Range: 1m to 365d. Apply mode: hot. */
   finishedTasks?: Input<string>;
-  /** Maximum number of completed and cancelled tasks to keep. The oldest are deleted first. Deletes data if lowered: the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of completed and cancelled tasks to keep. The oldest are deleted first. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
   maxFinishedTasks?: Input<number>;
-  /** How long a failed task is kept. If unset, it equals `finished_tasks`. Deletes data if lowered: older failed tasks. Range: 1m to 365d. Apply mode: hot. */
+  /** How long a failed task is kept. If unset, it equals `finished_tasks`. Range: 1m to 365d. Apply mode: hot. */
   failedTasks?: Input<string>;
-  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`. Deletes data if lowered: the oldest failed tasks. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
   maxFailedTasks?: Input<number>;
-  /** Maximum number of entries in the operations log. The oldest are deleted first. Deletes data if lowered: the oldest entries of the operations log. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. */
+  /** Maximum number of entries in the operations log. The oldest are deleted first. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. */
   maxOperations?: Input<number>;
 }
 
@@ -1359,7 +1359,7 @@ export interface VectorsArgs {
   maxCollections?: Input<number>;
   /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. Apply mode: hot. */
   compression?: Input<boolean>;
-  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background. Deletes data if lowered: replicas of each shard. Range: 1 to 7. Unit: copies. Apply mode: hot. */
+  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background. Range: 1 to 7. Unit: copies. Apply mode: hot. */
   replicationFactor?: Input<number>;
   /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write, with the exceptions in docs/grape.md. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". Apply mode: hot. */
   readConsistency?: Input<"one" | "quorum" | "all">;
@@ -1483,7 +1483,7 @@ export interface VectorsWeaviateArgs {
 export interface ArtifactsArgs {
   /** Accepted only for compatibility with MAIF. The actual role follows from `node.role`: every member accepts writes and stores copies, and a gateway is a cache node. Used only for validation. Apply mode: rolling. */
   role?: Input<"primary" | "secondary" | "cache">;
-  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Deletes data if lowered: copies of each block. Range: 1 to 20. Unit: copies. Apply mode: hot. */
+  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Range: 1 to 20. Unit: copies. Apply mode: hot. */
   replicationFactor?: Input<number>;
   /** Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them. Default: "quorum". Apply mode: hot. */
   consistencyLevel?: Input<"one" | "quorum" | "all">;
@@ -1495,7 +1495,7 @@ export interface ArtifactsArgs {
   cacheSize?: Input<string>;
   /** Repositories that clients may read without a credential if authentication is enabled. Default: []. Apply mode: hot. */
   publicRepositories?: Input<Input<string>[]>;
-  /** Tags that cannot be moved or deleted, and that never expire. Deletes data if reduced: the formerly immutable tags that `retention.tags` does not keep. Apply mode: hot. */
+  /** Tags that cannot be moved or deleted, and that never expire. Apply mode: hot. */
   immutableTags?: Input<Input<ArtifactsImmutableTagsItemArgs>[]>;
   /** Storage quotas. A push must fit into every quota that matches its repository. Apply mode: hot. */
   quotas?: Input<Input<ArtifactsQuotasItemArgs>[]>;
@@ -1594,11 +1594,11 @@ export interface ArtifactsStorageS3Args {
 
 /** Which tags and untagged versions expire. `keep_versions` and `max_age` are the default for repositories without a policy of their own, and a version expires if it exceeds either. By default, nothing expires. */
 export interface ArtifactsRetentionArgs {
-  /** Number of newest versions to keep in each repository. Deletes data if lowered: older untagged versions. Range: 1 to 1000000. Unit: versions. Apply mode: hot. */
+  /** Number of newest versions to keep in each repository. Range: 1 to 1000000. Unit: versions. Apply mode: hot. */
   keepVersions?: Input<number>;
-  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Deletes data if lowered: older untagged versions. Range: 1s to 36500d. Apply mode: hot. */
+  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Range: 1s to 36500d. Apply mode: hot. */
   maxAge?: Input<string>;
-  /** Rules by which tags expire. A version is deleted when its last tag expires. Deletes data if changed: the tags that the rules do not keep, and their versions. Apply mode: hot. */
+  /** Rules by which tags expire. A version is deleted when its last tag expires. Apply mode: hot. */
   tags?: Input<Input<ArtifactsRetentionTagsItemArgs>[]>;
 }
 
@@ -1620,15 +1620,15 @@ export interface ArtifactsRetentionTagsItemArgs {
 
 /** Applies retention and deletes unreferenced blobs, while serving. */
 export interface ArtifactsGarbageCollectionArgs {
-  /** Enables garbage collection. Without it, nothing expires and no space is freed. Deletes data if enabled: expired versions and unreferenced blobs. Default: true. Apply mode: hot. */
+  /** Enables garbage collection. Without it, nothing expires and no space is freed. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Time between two garbage collection runs. Default: "10m". Range: 1s to 7d. Apply mode: hot. */
   interval?: Input<string>;
-  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push. Deletes data if lowered: unreferenced blobs sooner. Default: "12h". Range: 1s to 30d. Apply mode: hot. */
+  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push. Default: "12h". Range: 1s to 30d. Apply mode: hot. */
   gracePeriod?: Input<string>;
-  /** How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period. Deletes data if lowered: deleted images and tags sooner, and permanently. Range: 1s to 365d. Apply mode: hot. */
+  /** How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period. Range: 1s to 365d. Apply mode: hot. */
   undeleteWindow?: Input<string>;
-  /** How long an upload may receive no data before it is discarded. Deletes data if lowered: paused uploads sooner. Default: "24h". Range: 1s to 30d. Apply mode: hot. */
+  /** How long an upload may receive no data before it is discarded. Default: "24h". Range: 1s to 30d. Apply mode: hot. */
   uploadTtl?: Input<string>;
 }
 

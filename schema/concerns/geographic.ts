@@ -19,10 +19,12 @@ export const geographic = section(
       description:
         "Routes regions.dns.read_host by each region's location and capacity (geoproximity records) instead of by latency. Each region that stores data must have a location.",
       apply: "hot",
+      impact: "none",
     }),
     latencyOptimization: option(z.boolean().default(true), {
       description: "Considers measured latency in addition to distance.",
       apply: "hot",
+      impact: "none",
       retired: {
         reason: "a DNS name is routed either by latency or by distance",
         replacement: "regions.dns.read_host, which is routed by latency unless load_balancer.geographic.enabled is set",
@@ -31,21 +33,25 @@ export const geographic = section(
     primary: option(strategy().default("closest_region"), {
       description: "Strategy for choosing a client's region.",
       apply: "hot",
+      impact: "none",
       retired: retiredStrategy,
     }),
     fallback: option(strategy().default("least_loaded_region"), {
       description: "Strategy for choosing a region while the first choice is down or at capacity.",
       apply: "hot",
+      impact: "none",
       retired: retiredStrategy,
     }),
     dataLocality: option(z.boolean().default(true), {
       description:
         "Creates geoproximity records only for the regions in which artifacts.placement allows every repository. The other regions reject reads of some repositories with 403.",
       apply: "hot",
+      impact: "none",
     }),
     complianceAware: option(z.boolean().default(true), {
       description: "Never routes a client to a region outside its jurisdictions (regions.list[].jurisdictions).",
       apply: "hot",
+      impact: "none",
       retired: {
         reason: "DNS cannot determine a client's jurisdiction, and the data residency checks cannot be disabled",
         replacement: "regions.jurisdiction",

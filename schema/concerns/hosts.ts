@@ -8,6 +8,19 @@ import { absolutePath, cidr, dnsLabel, port } from "../kit/string-formats.ts";
 import { topologyName } from "./node.ts";
 import { sshOptions, unitOptions } from "./ssh.ts";
 import { keepData, startTimeout, stopTimeout } from "./target-lifecycle.ts";
+import { coversNetwork } from "../kit/covers.ts";
+import { hides, locksOut, weakens } from "../kit/impact.ts";
+import { changed, disabled, enabled, entryRemoved, extended, reduced, when, whileOn } from "../kit/triggers.ts";
+import { toList } from "../kit/entries.ts";
+
+const allMembersReplaced = when("changed so that no member keeps its host", ({ before, after }) => {
+  const [old = [], now = []] = [before, after].map((list) =>
+    toList<{ name: string; address: string; roles: string[] }>(list)
+      .filter(({ roles }) => roles.includes("member"))
+      .map(({ name, address }) => `${name} ${address}`),
+  );
+  return old.length > 0 && !old.some((member) => now.includes(member));
+});
 
 const hostRoles = ["member", "gateway", "load-balancer", "monitoring"] as const;
 export type HostRole = (typeof hostRoles)[number];
@@ -19,6 +32,7 @@ const entry = section(
       description:
         "Name of the host in this cluster. The ID of its node is the cluster's name, a hyphen and this name.",
       apply: "rolling",
+      impact: "none",
       decides: ["hosts"],
       example: "a",
     }),
@@ -26,27 +40,32 @@ const entry = section(
       description:
         "IPv4 address or DNS name at which the other hosts reach this host. A new address replaces a dead host: its member starts empty and copies the data from the others.",
       apply: "rolling",
+      impact: weakens(changed, "redundancy until the new host has copied the data"),
       example: "10.0.1.10",
     }),
     roles: option(z.array(z.enum(hostRoles)).min(1).default(["member"]), {
       description:
         "What the host runs: a member or a gateway, a load balancer, and monitoring (Prometheus, Alertmanager and Grafana).",
       apply: "rolling",
+      impact: weakens(reduced(), "redundancy"),
       decides: ["hosts"],
     }),
     zone: option(topologyName().optional(), {
       description: "Availability zone or other failure domain of the host. The failure planner uses it.",
       apply: "rolling",
+      impact: "none",
       example: "us-west-2a",
     }),
     sshHost: option(host().optional(), {
       description: "IP address or name that ssh connects to. Defaults to address.",
       apply: "hot",
+      impact: "none",
       example: "a.example.com",
     }),
     sshPort: option(port().optional(), {
       description: "SSH port of this host. Defaults to target.hosts.ssh_port.",
       apply: "hot",
+      impact: "none",
       example: 2222,
     }),
   },
@@ -58,12 +77,20 @@ const firewall = section(
     enabled: option(z.boolean().default(false), {
       description: "Installs the rules on every host. They have their own table, and do not affect other ports.",
       apply: "hot",
+      impact: [locksOut(enabled, "other hosts from the private ports"), weakens(disabled, "network isolation")],
       decides: ["hosts"],
     }),
     allow: option(z.array(cidr()).max(64).default([]), {
       description:
         "Networks that may reach the private ports in addition to the hosts, such as that of your Prometheus.",
       apply: "hot",
+      impact: [
+        locksOut(
+          whileOn("target.hosts.firewall.enabled", reduced(coversNetwork)),
+          "those networks from the private ports",
+        ),
+        weakens(whileOn("target.hosts.firewall.enabled", extended(coversNetwork)), "network isolation"),
+      ],
       example: ["10.0.9.0/24"],
     }),
   },
@@ -73,6 +100,7 @@ const binary = (title: string, example: string) =>
   option(absolutePath().optional(), {
     description: `Path of ${title} on the hosts. If unset, quorumkit installs it.`,
     apply: "rolling",
+    impact: "none",
     example,
   });
 
@@ -93,6 +121,11 @@ export const hosts = section(
     list: option(z.array(entry).max(128).default([]), {
       description: "The hosts. Their roles determine members and gateways, and which supporting services are deployed.",
       apply: "rolling",
+      impact: [
+        hides(allMembersReplaced, "all data, because the new hosts start empty"),
+        weakens(entryRemoved(), "redundancy"),
+      ],
+      entries: { noun: "host", field: "name" },
       example: [{ name: "a", address: "10.0.1.10", zone: "us-west-2a" }],
     }),
     ...sshOptions(),
@@ -105,6 +138,7 @@ export const hosts = section(
         description:
           "Host through which ssh connects, as [user@]host[:port]. It uses identity_file and known_hosts_file too, and the user defaults to ssh_user.",
         apply: "hot",
+        impact: "none",
         example: "admin@bastion.example.com",
       },
     ),

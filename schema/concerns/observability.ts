@@ -6,23 +6,31 @@ import { option, section, serviceTargets, type TargetKind } from "../kit/option.
 import { dnsLabel, port } from "../kit/string-formats.ts";
 import { matching } from "../kit/matching.ts";
 import { nginxExporterImage } from "./default-images.ts";
+import { weakens, type ImpactDeclaration } from "../kit/impact.ts";
+import { disabled, entryRemoved, reduced, removed } from "../kit/triggers.ts";
 
-const enabled = (defaultValue: boolean, description: string, decides: readonly TargetKind[] = serviceTargets) =>
-  option(z.boolean().default(defaultValue), { description, apply: "hot", decides });
+const enabled = (
+  defaultValue: boolean,
+  description: string,
+  impact: ImpactDeclaration,
+  decides: readonly TargetKind[] = serviceTargets,
+) => option(z.boolean().default(defaultValue), { description, apply: "hot", impact, decides });
 const image = (defaultValue: string, service: string) =>
   option(imageName().default(defaultValue), {
     description: `Container image of ${service}. It must be on the host or in a registry that the host can reach.`,
     apply: "rolling",
+    impact: "none",
   });
 const uiPort = (defaultValue: number, service: string) =>
   option(port().default(defaultValue), {
     description: `Port on which ${service} is published: on the host with Compose, and on its Service on Kubernetes.`,
     apply: "rolling",
+    impact: "none",
   });
 const fraction = (defaultValue: number, description: string) =>
-  option(z.number().min(0.01).max(1).default(defaultValue), { description, apply: "hot" });
+  option(z.number().min(0.01).max(1).default(defaultValue), { description, apply: "hot", impact: "none" });
 const limit = (defaultValue: string, description: string) =>
-  option(duration({ min: "1ms", max: "365d" }).default(defaultValue), { description, apply: "hot" });
+  option(duration({ min: "1ms", max: "365d" }).default(defaultValue), { description, apply: "hot", impact: "none" });
 
 const prometheus = section(
   {
@@ -30,7 +38,7 @@ const prometheus = section(
     description: "The bundled Prometheus. See also monitoring.scrape_interval and monitoring.metrics_retention.",
   },
   {
-    enabled: enabled(true, "Deploys Prometheus with the cluster."),
+    enabled: enabled(true, "Deploys Prometheus with the cluster.", weakens(disabled, "alerting")),
     image: image("prom/prometheus:v3.13.5", "Prometheus"),
     port: uiPort(9090, "the web UI"),
   },
@@ -73,6 +81,7 @@ const thresholds = section(
       description: "Number of leader changes in one hour at which the leadership counts as flapping.",
       unit: "changes",
       apply: "hot",
+      impact: "none",
     }),
   },
 );
@@ -87,15 +96,18 @@ const objectives = section(
     availability: option(z.number().min(0.5).max(0.99999).default(0.999), {
       description: "Availability SLO: the fraction of requests over 30 days that must not fail with a 5xx status.",
       apply: "hot",
+      impact: "none",
     }),
     latency: option(duration({ min: "1ms", max: "10s" }).default("250ms"), {
       description:
         "Latency within which a request meets the latency SLO. It is rounded to a bucket boundary of the histogram.",
       apply: "hot",
+      impact: "none",
     }),
     fast: option(z.number().min(0.5).max(0.99999).default(0.99), {
       description: "Latency SLO: the fraction of requests over 30 days that must complete within objectives.latency.",
       apply: "hot",
+      impact: "none",
     }),
   },
 );
@@ -112,41 +124,49 @@ const customRule = section(
     alert: option(identifier("an alert name"), {
       description: "Name of the alert. It must differ from the names of the built-in alerts.",
       apply: "hot",
+      impact: "none",
       example: "TooFewWorkers",
     }),
     expr: option(z.string().min(1).max(4_096), {
       description: "PromQL expression. The alert is active for each series that it returns.",
       apply: "hot",
+      impact: "none",
       example: 'up{cluster="orders"} == 0',
     }),
     for: option(duration({ min: "0s", max: "365d" }).optional(), {
       description: "How long the alert must be active before it fires. If unset, it fires immediately.",
       apply: "hot",
+      impact: "none",
       example: "5m",
     }),
     keepFiringFor: option(duration({ min: "0s", max: "365d" }).optional(), {
       description: "How long the alert keeps firing after the expression has stopped returning its series.",
       apply: "hot",
+      impact: "none",
       example: "10m",
     }),
     severity: option(severity().default("warning"), {
       description: "The `severity` label, which selects the receivers.",
       apply: "hot",
+      impact: "none",
     }),
     labels: option(templates(), {
       description: "Labels in addition to `severity`, `system` and `cluster`. Values may contain Prometheus templates.",
       apply: "hot",
+      impact: "none",
       example: { team: "orders" },
     }),
     annotations: option(templates(), {
       description:
         "Annotations of the alert. Slack and PagerDuty show `summary` and `description`. Values may contain Prometheus templates.",
       apply: "hot",
+      impact: "none",
       example: { summary: "{{ $labels.instance }} is down" },
     }),
     runbookUrl: option(httpUrl({ query: true }).optional(), {
       description: "Sets the `runbook_url` annotation, to which notifications link.",
       apply: "hot",
+      impact: "none",
       example: "https://wiki.example.com/runbooks/workers",
     }),
   },
@@ -163,6 +183,8 @@ const alerts = section(
     rules: option(z.array(customRule).max(256).default([]), {
       description: "Custom alert rules. They are validated in the preview, and routed like the built-in alerts.",
       apply: "hot",
+      impact: weakens(entryRemoved(), "alerting"),
+      entries: { noun: "alert rule", field: "alert" },
       decides: ["kubernetes"],
     }),
     runbookBaseUrl: option(httpUrl().optional(), {
@@ -170,6 +192,7 @@ const alerts = section(
         "URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in " +
         "dashboards append the name of the alert and .md to it. Defaults to the runbooks in quorumkit's repository.",
       apply: "hot",
+      impact: "none",
       example: "https://docs.example.com/quorumkit/runbooks",
     }),
   },
@@ -184,34 +207,41 @@ const receiver = section(
     name: option(dnsLabel(), {
       description: "Name of the receiver.",
       apply: "hot",
+      impact: "none",
       example: "on-call",
     }),
     severities: option(z.array(severity()).min(1).default(["critical", "warning"]), {
       description: "Severities of the alerts that are sent to this receiver.",
       apply: "hot",
+      impact: weakens(reduced(), "alerting"),
     }),
     type: option(z.enum(["webhook", "slack", "pagerduty"]).default("webhook"), {
       description: "Type of the receiver. `webhook` and `slack` require url, and `pagerduty` requires key.",
       apply: "hot",
+      impact: "none",
     }),
     url: option(httpUrl({ query: true, password: true }).optional(), {
       description: "Webhook URL that notifications are posted to. Anyone who knows the URL can post to it.",
       apply: "hot",
+      impact: "none",
       secret: true,
     }),
     key: option(z.string().min(1).optional(), {
       description: "PagerDuty routing key.",
       apply: "hot",
+      impact: "none",
       secret: true,
     }),
     channel: option(z.string().min(1).optional(), {
       description: "Slack channel. Defaults to the channel of the webhook URL.",
       apply: "hot",
+      impact: "none",
       example: "#operations",
     }),
     sendResolved: option(z.boolean().default(true), {
       description: "Also sends a notification when an alert is resolved.",
       apply: "hot",
+      impact: "none",
     }),
   },
 );
@@ -219,39 +249,51 @@ const receiver = section(
 const alertmanager = section(
   { title: "Alertmanager", description: "The bundled Alertmanager, which groups alerts and sends notifications." },
   {
-    enabled: enabled(true, "Deploys Alertmanager if Prometheus and alerting are enabled."),
+    enabled: enabled(
+      true,
+      "Deploys Alertmanager if Prometheus and alerting are enabled.",
+      weakens(disabled, "alerting"),
+    ),
     image: image("prom/alertmanager:v0.35.0", "Alertmanager"),
     port: uiPort(9093, "the web UI"),
     groupBy: option(z.array(labelName()).max(16).default(["cluster", "alertname"]), {
       description: "Labels by which alerts are grouped into one notification, in addition to their severity.",
       apply: "hot",
+      impact: "none",
     }),
     groupWait: option(duration({ min: "0s", max: "1h" }).default("30s"), {
       description:
         "How long to wait before the first notification for a new group, so that related alerts are sent together.",
       apply: "hot",
+      impact: "none",
     }),
     groupInterval: option(duration({ min: "1s", max: "24h" }).default("5m"), {
       description: "How long to wait before notifying about changes to a group of alerts.",
       apply: "hot",
+      impact: "none",
     }),
     repeatInterval: option(duration({ min: "1m", max: "30d" }).default("4h"), {
       description: "How long to wait before repeating the notification for alerts that are still firing.",
       apply: "hot",
+      impact: "none",
     }),
     inhibition: option(z.boolean().default(true), {
       description:
         "Enables inhibition rules: a critical alert suppresses related warnings, and a lost quorum suppresses the alerts of the cluster's nodes.",
       apply: "hot",
+      impact: "none",
     }),
     receivers: option(z.array(receiver).max(32).default([]), {
       description: "Destinations for alert notifications. If empty, alerts are visible only in Alertmanager.",
       apply: "hot",
+      impact: weakens(entryRemoved(), "alerting"),
+      entries: { noun: "receiver", field: "name" },
     }),
     watchdogUrl: option(httpUrl({ query: true, password: true }).optional(), {
       description:
         "URL of a dead man's switch. Alertmanager calls it continually, and the service behind it must alert you if the calls stop.",
       apply: "hot",
+      impact: weakens(removed, "alerting"),
       secret: true,
     }),
   },
@@ -260,22 +302,25 @@ const alertmanager = section(
 const grafana = section(
   { title: "Grafana", description: "The bundled Grafana, with dashboards that query the bundled Prometheus." },
   {
-    enabled: enabled(true, "Deploys Grafana if Prometheus is enabled."),
+    enabled: enabled(true, "Deploys Grafana if Prometheus is enabled.", "none"),
     image: image("grafana/grafana:12.4.9", "Grafana"),
     port: uiPort(3000, "the web UI"),
     adminUser: option(z.string().min(1).max(64).default("admin"), {
       description: "User name of the Grafana administrator. The account is created on the first start.",
       apply: "rolling",
+      impact: "none",
     }),
     adminPassword: option(z.string().min(8).optional(), {
       description:
         "Password of the Grafana administrator. If unset, a random password is generated and exposed as a stack output.",
       apply: "rolling",
+      impact: "none",
       secret: true,
     }),
     hostName: option(host().optional(), {
       description: "Host name at which users open Grafana. It sets Grafana's root URL.",
       apply: "rolling",
+      impact: "none",
       example: "grafana.example.com",
     }),
   },
@@ -285,7 +330,7 @@ const exporter = (title: string, description: string, defaultImage: string) =>
   section(
     { title, description },
     {
-      enabled: enabled(true, "Deploys the exporter.", ["compose", "hosts"]),
+      enabled: enabled(true, "Deploys the exporter.", "none", ["compose", "hosts"]),
       image: image(defaultImage, "the exporter"),
     },
   );

@@ -8,6 +8,8 @@ import { option, section } from "../kit/option.ts";
 import { absolutePath, multiaddr, port } from "../kit/string-formats.ts";
 import { matching } from "../kit/matching.ts";
 import { tls } from "./tls.ts";
+import { locksOut, weakens } from "../kit/impact.ts";
+import { extended, reduced } from "../kit/triggers.ts";
 
 /** A local IP address and a TCP port. UDP is not supported. */
 const listenMultiaddr = () =>
@@ -24,6 +26,7 @@ const discovery = section(
     port: option(port().optional(), {
       description: "Second TCP port of the libp2p host, for firewalls that separate discovery from transfers.",
       apply: "rolling",
+      impact: "none",
       example: 5001,
     }),
     mdns: section(
@@ -32,6 +35,7 @@ const discovery = section(
         enabled: option(z.boolean().default(true), {
           description: "Announces this node and discovers others with multicast DNS.",
           apply: "rolling",
+          impact: "none",
         }),
       },
     ).prefault({}),
@@ -42,11 +46,13 @@ const discovery = section(
         enabled: option(z.boolean().default(false), {
           description: "Joins the distributed hash table (DHT) to discover nodes.",
           apply: "rolling",
+          impact: "none",
         }),
         mode: option(z.enum(["server", "client"]).optional(), {
           description:
             "Whether the node serves DHT queries (`server`) or only sends them (`client`). Defaults to `server` for members and `client` for gateways.",
           apply: "rolling",
+          impact: "none",
           example: "server",
         }),
       },
@@ -61,33 +67,39 @@ export const p2p = section(
       description:
         "Runs the libp2p host, which uses about 50 MB of memory. It is enabled by default in multi-node ollamamax and maif clusters, whose nodes exchange models and files, and if bootstrap_peers or discovery.port is set.",
       apply: "rolling",
+      impact: "none",
       example: true,
     }),
     listenAddr: option(listenMultiaddr().default("/ip4/127.0.0.1/tcp/4001"), {
       description: "Multiaddr that the libp2p host listens on. Use /ip4/0.0.0.0/tcp/4001 for all interfaces.",
       apply: "rolling",
+      impact: "none",
     }),
     announceAddrs: option(z.array(multiaddr()).default([]), {
       description: "Multiaddrs to advertise to other nodes if they cannot reach the listen address.",
       apply: "rolling",
+      impact: "none",
       example: ["/dns4/node-1/tcp/4001"],
     }),
     bootstrapPeers: option(z.array(multiaddr()).default([]), {
       description:
         "Multiaddrs of the peers to dial first. Leave it empty on a single node and on the first node of a cluster.",
       apply: "rolling",
+      impact: "none",
       env: ["BOOTSTRAP_PEERS"],
       example: ["/dns4/node-1/tcp/4001/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp"],
     }),
     allowedPeers: option(z.array(peerId()).default([]), {
       description: "Peer IDs that may connect in addition to the cluster's nodes. All other peers are rejected.",
       apply: "hot",
+      impact: [locksOut(reduced(), "those peers"), weakens(extended(), "the authentication of peers")],
       example: ["12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp"],
     }),
     identityFile: option(absolutePath().optional(), {
       description:
         "Path of the private key from which the peer ID is derived. Defaults to `p2p.key` in the data directory.",
       apply: "restart",
+      impact: "none",
       writes: "file-if-missing",
       example: "/var/lib/quorumkit/p2p.key",
     }),

@@ -3,6 +3,9 @@ import * as z from "zod";
 import { isMap, layer, mapAt } from "../kit/maps.ts";
 import { option, section } from "../kit/option.ts";
 import { matching } from "../kit/matching.ts";
+import { coversNetwork } from "../kit/covers.ts";
+import { locksOut, weakens } from "../kit/impact.ts";
+import { disabled, extended, reduced } from "../kit/triggers.ts";
 
 export const regionEks = section(
   { title: "EKS", description: "The EKS cluster of a region with `platform: eks`." },
@@ -12,6 +15,7 @@ export const regionEks = section(
       {
         description: "Kubernetes version. If unset, the cluster keeps the version that EKS chose at its creation.",
         apply: "rolling",
+        impact: "none",
         example: "1.35",
       },
     ),
@@ -19,6 +23,10 @@ export const regionEks = section(
       description:
         "Networks that may reach the Kubernetes API from the internet. If unset, only the public address of the host that runs Pulumi may. If empty, the API is reachable only from the VPC.",
       apply: "hot",
+      impact: [
+        locksOut(reduced(coversNetwork), "Kubernetes clients in those networks"),
+        weakens(extended(coversNetwork), "network isolation"),
+      ],
       example: ["203.0.113.0/24"],
     }),
     adminRoles: option(
@@ -30,12 +38,14 @@ export const regionEks = section(
         description:
           "IAM roles that administer the cluster, in addition to the principal that created it. Do not list that one.",
         apply: "hot",
+        impact: locksOut(reduced(), "those roles from Kubernetes"),
         example: ["arn:aws:iam::111122223333:role/oncall"],
       },
     ),
     deletionProtection: option(z.boolean().default(true), {
       description: "Prevents the deletion of the EKS cluster and, in the global stack, of the region's VPC and secret.",
       apply: "hot",
+      impact: weakens(disabled, "the protection against deletion"),
     }),
   },
 );

@@ -10,16 +10,19 @@ const crossRegion = section(
     enabled: option(z.boolean().default(false), {
       description: "Replicates data to the other regions.",
       apply: "rolling",
+      impact: "none",
     }),
     regions: option(z.array(topologyName()).default([]), {
       description: "Regions that store replicas.",
       apply: "rolling",
+      impact: "none",
       example: ["us-west-2", "us-east-1", "eu-west-1"],
     }),
     syncInterval: option(duration({ min: "1s", max: "24h" }).default("30s"), {
       description:
         "How often changes are sent to other regions. The loss of a region can lose the writes of one interval.",
       apply: "hot",
+      impact: "none",
     }),
   },
 );
@@ -38,22 +41,26 @@ export const replication = section(
       description:
         "Whether a write waits for min_replicas replicas before it is acknowledged (`sync`) or not (`async`).",
       apply: "rolling",
+      impact: "none",
     }),
     minReplicas: option(z.int().min(1).max(7).optional(), {
       description:
         "Number of replicas that a write waits for in sync mode. Defaults to 2, or to 1 in a single-member cluster.",
       unit: "copies",
       apply: "rolling",
+      impact: "none",
       example: 2,
     }),
     timeout: option(duration({ min: "100ms", max: "10m" }).default("30s"), {
       description: "How long a write waits for its replicas before it fails.",
       apply: "hot",
+      impact: "none",
     }),
     conflictResolution: option(z.enum(["last_write_wins", "reject"]).default("last_write_wins"), {
       description:
         "How conflicting writes from different regions are resolved: `last_write_wins` keeps the newer write, and `reject` keeps the older one.",
       apply: "rolling",
+      impact: "none",
     }),
     crossRegion: crossRegion.prefault({}),
   },

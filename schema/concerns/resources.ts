@@ -18,14 +18,17 @@ const requests = section(
       description: `CPU request of each node. ${reservation}`,
       unit: "cores",
       apply: "rolling",
+      impact: "none",
     }),
     memory: option(memorySize().default("2Gi"), {
       description: `Memory request of each node. ${reservation}`,
       apply: "rolling",
+      impact: "none",
     }),
     storage: option(size({ min: "1Gi", max: "1000Ti" }).default("50Gi"), {
       description: "Size of each node's data volume. Volumes can be expanded while the nodes run, but cannot shrink.",
       apply: "hot",
+      impact: "none",
       onlyOn: "kubernetes",
     }),
   },
@@ -42,11 +45,13 @@ const limits = section(
         "CPU limit of each node's container. On Docker, `pulumi up` rounds it up to whole cores. On Kubernetes, it applies to members only if target.kubernetes.limit_cpu is true.",
       unit: "cores",
       apply: "rolling",
+      impact: "none",
     }),
     memory: option(memorySize().default("8Gi"), {
       description:
         "Memory limit of each node's container. A container that exceeds it is OOM-killed. It is not enforced on a local process or a systemd unit, which has target.single_node.systemd.memory_max.",
       apply: "rolling",
+      impact: "none",
     }),
   },
 );
@@ -67,6 +72,7 @@ const cpu = section(
       description: "Number of the host's CPU cores to reserve for other processes.",
       unit: "cores",
       apply: "rolling",
+      impact: "none",
     }),
     affinity: option(
       matching(
@@ -76,6 +82,7 @@ const cpu = section(
       {
         description: "NUMA node or CPU cores to pin the node to. Defaults to all cores.",
         apply: "rolling",
+        impact: "none",
         example: "numa-node-0",
       },
     ),
@@ -96,10 +103,12 @@ const memory = section(
     allocation: option(z.enum(["default", "hugepages"]).default("default"), {
       description: "Page size for memory allocation. Huge pages must be reserved on the host first.",
       apply: "rolling",
+      impact: "none",
     }),
     numaPolicy: option(z.enum(["default", "preferred", "bind", "interleave"]).default("default"), {
       description: "NUMA policy for memory allocation.",
       apply: "rolling",
+      impact: "none",
     }),
   },
 );
@@ -117,14 +126,17 @@ const disk = section(
     type: option(z.enum(["nvme", "ssd", "hdd"]).default("ssd"), {
       description: "Type of the disk that holds the data directory. It determines how much is written at a time.",
       apply: "rolling",
+      impact: "none",
     }),
     directIo: option(z.boolean().default(false), {
       description: "Bypasses the page cache for bulk data (models and artifacts).",
       apply: "rolling",
+      impact: "none",
     }),
     readAhead: option(size({ min: "4KB", max: "64MB" }).optional(), {
       description: "Read-ahead size for bulk data. Defaults to the operating system's setting.",
       apply: "rolling",
+      impact: "none",
       example: "2MB",
     }),
   },
@@ -156,15 +168,18 @@ export const gc = section(
         "Heap growth that triggers garbage collection in the Go processes: etcd, Weaviate and Ollama (GOGC).",
       unit: "percent",
       apply: "rolling",
+      impact: "none",
     }),
     maxPause: option(duration({ min: "1ms", max: "10s" }).default("10ms"), {
       description: "Garbage collection pauses longer than this are logged and counted.",
       apply: "hot",
+      impact: "none",
     }),
     concurrentWorkers: option(z.int().min(1).max(256).default(4), {
       description: "Number of threads for the node's concurrent garbage collection.",
       unit: "threads",
       apply: "rolling",
+      impact: "none",
     }),
   },
 );

@@ -5,6 +5,30 @@ import { option, section } from "../kit/option.ts";
 import { absolutePath, cidr, lowerCaseName, repositoryPatterns, time, token } from "../kit/string-formats.ts";
 import { matching } from "../kit/matching.ts";
 import { authentication } from "./authentication.ts";
+import { coversNetwork, coversPattern } from "../kit/covers.ts";
+import { locksOut, weakens } from "../kit/impact.ts";
+import {
+  assigned,
+  changed,
+  disabled,
+  enabled,
+  entryRemoved,
+  lowered,
+  narrowed,
+  reduced,
+  replaced,
+  widened,
+} from "../kit/triggers.ts";
+import {
+  expiresSooner,
+  identifyKey,
+  keyReplaced,
+  permissionLost,
+  prefixesNarrowed,
+  roleReduced,
+  roleRemoved,
+  signingKeyRenamed,
+} from "./access-triggers.ts";
 
 const name = () =>
   matching(
@@ -26,12 +50,14 @@ const rateLimit = () => ({
     description: "Sustained request rate that each node allows. If unset, there is no limit.",
     unit: "requests per second",
     apply: "hot",
+    impact: "none",
     example: 100,
   }),
   burstSize: option(z.int().min(1).max(1_000_000).optional(), {
     description: "Maximum number of requests in a burst. Defaults to twice requests_per_second.",
     unit: "requests",
     apply: "hot",
+    impact: "none",
     example: 200,
   }),
 });
@@ -42,6 +68,7 @@ const user = section(
     username: option(name(), {
       description: "Login name of the user.",
       apply: "hot",
+      impact: "none",
       example: "admin",
     }),
     passwordHash: option(
@@ -52,12 +79,14 @@ const user = section(
       {
         description: "Hash of the user's password (bcrypt or scrypt). Generate it with `quorumkit hash-password`.",
         apply: "hot",
+        impact: locksOut(changed, "clients that use the old password"),
         secret: true,
       },
     ),
     roles: option(z.array(lowerCaseName()).max(32).default([]), {
       description: "Roles of the user. A user without roles has no permissions.",
       apply: "hot",
+      impact: locksOut(permissionLost, "clients that need those roles"),
       example: ["admin"],
     }),
   },
@@ -66,11 +95,17 @@ const user = section(
 const role = section(
   { title: "Role", description: "A set of permissions." },
   {
-    name: option(lowerCaseName(), { description: "Name of the role.", apply: "hot", example: "writer" }),
+    name: option(lowerCaseName(), {
+      description: "Name of the role.",
+      apply: "hot",
+      impact: "none",
+      example: "writer",
+    }),
     permissions: option(z.array(permission()).max(128), {
       description:
         "Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks.",
       apply: "hot",
+      impact: locksOut(roleReduced, "clients that need those permissions"),
       example: ["data:write", "data:read", "search:execute"],
     }),
   },
@@ -83,22 +118,26 @@ const apiKey = section(
       description:
         "The API key in plain text. If neither key nor key_hash is set, pulumi up generates a key and returns it in the secret output apiKeys. A node's own config file requires one of them.",
       apply: "hot",
+      impact: locksOut(keyReplaced, "clients that use the old key"),
       secret: true,
     }),
     keyHash: option(matching(/^[0-9A-Fa-f]{64}$/, "the SHA-256 of the key, as 64 hexadecimal digits").optional(), {
       description:
         "SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash.",
       apply: "hot",
+      impact: locksOut(keyReplaced, "clients that use the old key"),
       secret: true,
     }),
     name: option(name(), {
       description: "Name that identifies the API key in logs and limits.",
       apply: "hot",
+      impact: locksOut(signingKeyRenamed, "SQS clients that use the name as their access key ID"),
       example: "API Service",
     }),
     permissions: option(z.array(permission()).max(128), {
       description: "Roles and permissions of the API key.",
       apply: "hot",
+      impact: locksOut(permissionLost, "clients that need those permissions"),
       example: ["writer"],
     }),
     rateLimits: section(
@@ -116,12 +155,14 @@ const apiKey = section(
             "Maximum number of documents and key-value entries that the API key may write per day. If unset, there is no limit.",
           unit: "documents per day",
           apply: "hot",
+          impact: locksOut(lowered, "its clients once they reach the quota"),
           example: 1_000_000,
         }),
         searchesPerDay: option(z.int().min(0).optional(), {
           description: "Maximum number of searches per day for the API key. If unset, there is no limit.",
           unit: "searches per day",
           apply: "hot",
+          impact: locksOut(lowered, "its clients once they reach the quota"),
           example: 10_000_000,
         }),
         tokensPerDay: option(z.int().min(0).optional(), {
@@ -129,6 +170,7 @@ const apiKey = section(
             "Maximum number of model input and output tokens per day for the API key (system ollamamax). The request that exhausts the quota still completes. If unset, there is no limit.",
           unit: "tokens per day",
           apply: "hot",
+          impact: locksOut(lowered, "its clients once they reach the quota"),
           example: 1_000_000,
         }),
       },
@@ -153,6 +195,7 @@ const apiKey = section(
             description:
               "Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed.",
             apply: "hot",
+            impact: locksOut(narrowed(coversPattern), "clients that use other models"),
             example: ["llama3.2:*"],
           },
         ),
@@ -160,24 +203,28 @@ const apiKey = section(
           description:
             "Highest queue priority for requests with this API key. A request can choose a lower one with the X-Priority header.",
           apply: "hot",
+          impact: "none",
         }),
       },
     ).prefault({}),
     taskTypes: option(z.array(taskType()).max(32).default([]), {
       description: "Task types that the API key may submit, claim, read and change. If empty, all types are allowed.",
       apply: "hot",
+      impact: locksOut(narrowed(), "clients that use other task types"),
       example: ["build"],
     }),
     keyValuePrefixes: option(z.array(z.string().min(1).max(512)).max(32).default([]), {
       description:
         "Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter.",
       apply: "hot",
+      impact: locksOut(prefixesNarrowed, "clients that use other prefixes"),
       example: ["billing/"],
     }),
     repositories: option(repositoryPatterns(), {
       description:
         "Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed.",
       apply: "hot",
+      impact: locksOut(narrowed(coversPattern), "clients that use other repositories"),
       example: ["team-a/*"],
     }),
     // These two have no default, so that a config without them stays valid for older releases.
@@ -185,23 +232,30 @@ const apiKey = section(
       description:
         "Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store.",
       apply: "hot",
+      impact: locksOut(narrowed(coversPattern), "clients that use other collections"),
       example: ["docs*"],
     }),
     filter: option(z.record(z.string(), z.unknown()).optional(), {
       description:
         "A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections.",
       apply: "hot",
+      impact: locksOut(assigned, "clients that use other documents"),
       example: { tenant: "acme" },
     }),
     ipAllowlist: option(z.array(cidr()).max(256).default([]), {
       description: "Networks from which the API key may be used. If empty, all networks are allowed.",
       apply: "hot",
+      impact: [
+        locksOut(narrowed(coversNetwork), "clients in other networks"),
+        weakens(widened(coversNetwork), "network isolation"),
+      ],
       example: ["10.0.0.0/8"],
     }),
     expiresAt: option(time.optional(), {
       description:
         "Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires.",
       apply: "hot",
+      impact: locksOut(expiresSooner, "its clients from that time on"),
       example: "2027-12-31T23:59:59Z",
     }),
   },
@@ -214,6 +268,7 @@ const rbac = section(
       description:
         "Enforces role-based access control (RBAC). If false, every authenticated client has all permissions.",
       apply: "hot",
+      impact: [locksOut(enabled, "clients that lack a permission"), weakens(disabled, "authorization")],
     }),
     roles: option(
       z
@@ -226,7 +281,12 @@ const rbac = section(
           { name: "worker", permissions: ["tasks:work"] },
           { name: "submitter", permissions: ["tasks:submit", "tasks:read"] },
         ]),
-      { description: "Role definitions. Setting this list replaces all default roles.", apply: "hot" },
+      {
+        description: "Role definitions. Setting this list replaces all default roles.",
+        apply: "hot",
+        impact: locksOut(roleRemoved, "the affected clients"),
+        entries: { noun: "role", field: "name" },
+      },
     ),
   },
 );
@@ -241,16 +301,19 @@ const audit = section(
     enabled: option(z.boolean().default(true), {
       description: "Writes the audit log.",
       apply: "hot",
+      impact: weakens(disabled, "auditing"),
     }),
     file: option(absolutePath().optional(), {
       description: "Path of the audit log file. If unset, the entries go to the node's log, marked as audit entries.",
       apply: "rolling",
+      impact: "none",
       writes: "file",
       example: "/var/log/quorumkit/audit.log",
     }),
     reads: option(z.boolean().default(false), {
       description: "Also audits read-only requests to admin paths.",
       apply: "hot",
+      impact: weakens(disabled, "auditing"),
     }),
   },
 );
@@ -281,6 +344,7 @@ const tls = section(
         description:
           "Cipher suites, in order of preference. Names that start with TLS_ apply to TLS 1.3, and the others to TLS 1.2. If empty, nodes use the defaults of Node.js, and the load balancer allows only ECDHE with AES-GCM or ChaCha20 for TLS 1.2.",
         apply: "rolling",
+        impact: [locksOut(narrowed(), "clients that support only other ciphers"), weakens(widened(), "TLS")],
         example: ["ECDHE-RSA-AES256-GCM-SHA384"],
       },
     ),
@@ -288,11 +352,13 @@ const tls = section(
       description:
         "Host names and IP addresses that clients use to reach the cluster. They become subject alternative names (SANs) of the certificate that quorumkit issues. localhost and the published address are always included.",
       apply: "hot",
+      impact: locksOut(reduced(), "TLS clients that use those names"),
       example: ["orders.example.com"],
     }),
     preferServerCiphers: option(z.boolean().default(false), {
       description: "Prefers the server's cipher order to the client's.",
       apply: "rolling",
+      impact: "none",
     }),
   },
 );
@@ -303,12 +369,14 @@ export const security = section(
     adminToken: option(token(16).optional(), {
       description: "Bearer token with all permissions. If no credential is configured at all, admin paths are closed.",
       apply: "hot",
+      impact: locksOut(replaced, "clients that use the old admin token"),
       secret: true,
       env: ["QUORUMKIT_ADMIN_TOKEN"],
     }),
     adminTokenFile: option(absolutePath().optional(), {
       description: "Path of a file that contains only the admin token.",
       apply: "hot",
+      impact: locksOut(replaced, "clients that use the old admin token"),
       reads: "file",
       env: ["QUORUMKIT_ADMIN_TOKEN_FILE"],
       example: "/etc/quorumkit/admin-token",
@@ -317,26 +385,36 @@ export const security = section(
       description:
         "Allows unauthenticated access to admin paths from the node's own host, if the API listens only on a loopback address. Defaults to true only if no credential is configured.",
       apply: "hot",
+      impact: [locksOut(disabled, "local administrators without a credential"), weakens(enabled, "authentication")],
       example: false,
     }),
     apiKeys: option(z.array(apiKey).max(1_000).default([]), {
       description: "API keys that clients can authenticate with.",
       apply: "hot",
+      impact: locksOut(entryRemoved("revoked"), "the affected clients"),
+      entries: { noun: "key", field: "name", identify: identifyKey },
     }),
     apiKeysFile: option(absolutePath().optional(), {
       description:
         "Path of a YAML file with additional API keys, in the same format as api_keys. It is read again on each reload.",
       apply: "hot",
+      impact: locksOut(replaced, "clients whose keys are only in the old file"),
       reads: "file",
       example: "/etc/grape-vector-db/api_keys.yaml",
     }),
     users: option(z.array(user).max(1_000).default([]), {
       description: "Users who log in with a password to get a token. This requires a JWT provider with a secret.",
       apply: "hot",
+      impact: locksOut(entryRemoved(), "the affected clients"),
+      entries: { noun: "user", field: "username" },
     }),
     clientNetworks: option(z.array(cidr()).max(256).default([]), {
       description: "Networks that may reach the API, for firewalls and network policies. If empty, all networks may.",
       apply: "hot",
+      impact: [
+        locksOut(narrowed(coversNetwork), "clients in other networks"),
+        weakens(widened(coversNetwork), "network isolation"),
+      ],
       example: ["10.0.0.0/24"],
     }),
     addressRateLimit: addressRateLimit.prefault({}),

@@ -15,10 +15,12 @@ export const tracing = section(
     enabled: option(z.boolean().default(false), {
       description: "Nodes and the load balancer export traces of requests, and add trace IDs to their logs.",
       apply: "rolling",
+      impact: "none",
     }),
     sampleRate: option(z.number().min(0).max(1).default(0.1), {
       description: "Fraction of new traces that are exported. A trace that a client has started keeps its decision.",
       apply: "hot",
+      impact: "none",
     }),
     // No default in the schema, because nodes of an older release reject a config with an option that they do not know.
     trustClientContext: option(z.boolean().optional(), {
@@ -26,10 +28,12 @@ export const tracing = section(
         "Continues the trace in a client's traceparent header, including its sampling decision. Default: true. If false, each client request starts a new trace, so that clients cannot force sampling.",
       example: false,
       apply: "rolling",
+      impact: "none",
     }),
     endpoint: option(httpUrl().default("http://127.0.0.1:4318"), {
       description: "URL of the OTLP/HTTP collector. /v1/traces is appended unless the URL ends with it.",
       apply: "rolling",
+      impact: "none",
       env: ["OTEL_EXPORTER_OTLP_ENDPOINT"],
     }),
     headers: option(
@@ -40,6 +44,7 @@ export const tracing = section(
       {
         description: "Headers for the collector, such as its API key, as name=value pairs separated by commas.",
         apply: "rolling",
+        impact: "none",
         secret: true,
         env: ["OTEL_EXPORTER_OTLP_HEADERS"],
         example: "authorization=Bearer%20TOKEN",
@@ -48,6 +53,7 @@ export const tracing = section(
     caCertificate: option(pemCertificate().optional(), {
       description: "The CA certificate (PEM) of an https collector with a private CA.",
       apply: "rolling",
+      impact: "none",
       example: "-----BEGIN CERTIFICATE-----…",
     }),
   },

@@ -1,5 +1,6 @@
 /** Generates docs/reference/options: one page per section of the model, and the pages for rules, presets and environment variables. */
 import * as z from "zod";
+import { describeImpact } from "../kit/impact.ts";
 import { describeOption } from "../kit/inactive-options.ts";
 import { snakeCase, wirePath } from "../kit/naming.ts";
 import {
@@ -44,12 +45,13 @@ function optionTable(options: readonly OptionNode[]): string {
 }
 
 function factsText(option: OptionNode): string {
-  const { unit, apply, secret, env = [], since = "" } = option.details;
+  const { unit, apply, impact, secret, env = [], since = "" } = option.details;
   const facts = {
     Type: typeOf(option.schema),
     Range: rangeText(option),
     Unit: unit ?? "",
     "Apply mode": apply,
+    Impact: describeImpact(impact),
     Environment: env.map((name) => `\`${name}\``).join(", "),
     Since: since,
   };
@@ -108,7 +110,7 @@ export function presetsPage(
 
 export function indexPage(pages: readonly (readonly [file: string, title: string])[]): string {
   const list = pages.map(([file, title]) => `- [${title}](${file})`).join("\n");
-  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe apply mode shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: The nodes restart one at a time, but they must all have the same value, so requests can fail until the last one has restarted.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it. [Move the data](../../move.md) to a new stack instead.\n\nPreviews warn about a change that [deletes data](../../concepts.md#how-changes-are-applied), and if you set an option that applies only to a different target. [Retired options](../../migration.md#retired-options) are still accepted, but are not listed here.\n\n${list}\n`;
+  return `${notice}# Option reference\n\nThese pages list every option of the cluster spec and the node config. Stack files use the snake_case names shown here, and TypeScript uses camelCase.\n\nThe apply mode shows how a change reaches a running cluster:\n\n- **hot**: The nodes reload the option without a restart.\n- **rolling**: The nodes restart one at a time, the leader last.\n- **restart**: The nodes restart one at a time, but they must all have the same value, so requests can fail until the last one has restarted.\n- **migrate**: The change requires a data migration. \`pulumi up\` rejects it. [Move the data](../../move.md) to a new stack instead.\n\nThe impact shows which changes delete or hide data, lock clients out, or weaken a protection. [Previews report them](../../pull-requests.md#impacts), and warn if you set an option that applies only to a different target. [Retired options](../../migration.md#retired-options) are still accepted, but are not listed here.\n\n${list}\n`;
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -63,7 +63,7 @@ function compare(schema: z.core.$ZodType, path: readonly string[], before: unkno
   return [{ path: wirePath(path), apply, ...formatValues(schema, before, after) }];
 }
 
-function isEqual(before: unknown, after: unknown): boolean {
+export function isEqual(before: unknown, after: unknown): boolean {
   return (
     before === after || (before !== undefined && after !== undefined && canonicalJson(before) === canonicalJson(after))
   );

@@ -19,20 +19,19 @@ import {
   unwrap,
 } from "./walk.ts";
 
-type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked" | "deletesData">;
+type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked">;
 
 const joinAlternatives = (names: readonly string[]): string => names.join(", ").replace(/, (?=[^,]*$)/, " or ");
 
 /** Returns the description of an option or section with its status notes, which `emphasize` may format. */
 export function describeOption(
-  { description, retired, onlyOn, onlyChecked, deletesData }: Described,
+  { description, retired, onlyOn, onlyChecked }: Described,
   emphasize = (mark: string) => mark,
 ): string {
   if (retired !== undefined) return describeRetirement(retired);
   const notes = [
     onlyOn && `Only on target ${joinAlternatives(toTargetList(onlyOn))}.`,
     onlyOn === undefined && onlyChecked && "Used only for validation.",
-    deletesData && `Deletes data if ${deletesData.when}: ${deletesData.what}.`,
   ];
   return [description, ...notes.flatMap((note) => (note ? [emphasize(note)] : []))].join(" ");
 }

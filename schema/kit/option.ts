@@ -4,6 +4,7 @@
  */
 import * as z from "zod";
 import { listOptions, optionDetails, sectionDetails } from "./walk.ts";
+import { type EntryNaming, type ImpactDeclaration, toImpacts } from "./impact.ts";
 
 /**
  * How a change to an option is applied to a running cluster:
@@ -60,11 +61,11 @@ export interface OptionDetails extends Details {
   unit?: string;
   /** How a change is applied. */
   apply: Apply;
-  /**
-   * The change of value that deletes stored data, which previews report. `lowered` applies to a number or duration; one that
-   * is unset and has no implicit value is unlimited. `changed` applies to a list of rules that delete, and `reduced`
-   * to a list of rules that protect. `what` is a noun phrase, such as `older backups`.
-   */
+  /** What a change does to data, clients and protections. There is no default, so nothing is harmless by omission. */
+  impact: ImpactDeclaration;
+  /** For a list of named sections. Without it, the fields of the entries must declare the impact `list` or `none`. */
+  entries?: EntryNaming;
+  /** @deprecated Use `impact`, from which it is derived. */
   deletesData?: { when: "lowered" | "enabled" | "changed" | "reduced"; what: string };
   /** The value must never be displayed: logs, previews, the status page and errors print `(hidden)`. */
   secret?: boolean;
@@ -93,10 +94,17 @@ export interface SectionDetails extends Details {
 }
 
 /** Declares an option. The metadata is attached to the outermost schema, including its default. */
-export function option<Schema extends z.ZodType>(schema: Schema, details: OptionDetails): Schema {
-  optionDetails.add(schema, details);
+export function option<Schema extends z.ZodType>(schema: Schema, details: Omit<OptionDetails, "deletesData">): Schema {
+  optionDetails.add(schema, { ...details, ...toDeletesData(details) });
   propagateRestrictions(schema, details);
   return schema;
+}
+
+function toDeletesData({ impact }: Pick<OptionDetails, "impact">): Pick<OptionDetails, "deletesData"> {
+  const deletion = toImpacts(impact).find(({ effect }) => effect.startsWith("deletes "));
+  if (deletion === undefined) return {};
+  const when = (["lowered", "enabled", "reduced"] as const).find((label) => deletion.when.label.startsWith(label));
+  return { deletesData: { when: when ?? "changed", what: deletion.effect.replace("deletes ", "") } };
 }
 
 /** Declares a section of options. Unknown keys are errors. */
@@ -114,7 +122,7 @@ function propagateRestrictions(schema: z.ZodType, { retired, onlyOn }: Restricti
       ...details,
       ...(onlyOn === undefined ? {} : { onlyOn }),
       // Changing a retired option must not restart a node.
-      ...(retired === undefined ? {} : { retired: details.retired ?? retired, apply: "hot" }),
+      ...(retired === undefined ? {} : { retired: details.retired ?? retired, apply: "hot", impact: "none" }),
     });
   }
 }

@@ -6,7 +6,7 @@ import { size } from "../kit/size.ts";
 import { dnsLabel } from "../kit/string-formats.ts";
 import type { Model } from "../kit/validate.ts";
 
-const details = { description: "An option.", apply: "rolling" } as const;
+const details = { description: "An option.", apply: "rolling", impact: "none" } as const;
 
 const healing = section(
   { title: "Healing", description: "A section." },

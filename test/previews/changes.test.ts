@@ -73,7 +73,27 @@ test("restart: the nodes get a new runtime release", async (t) => {
 test("port: the API moves", async (t) => {
   cluster.moveApi();
   await cluster.write({});
-  await assertPrediction(t, "port", "rolls-nodes", { restarted: three });
+  await assertPrediction(t, "port", "revokes-access", { restarted: three });
+});
+
+const reports = { name: "reports", key: "reports-0123456789abcdef", permissions: ["read"] };
+
+test("keys: one is revoked, one is replaced, and the audit log is disabled", async (t) => {
+  await cluster.write({
+    security: {
+      api_keys: [{ name: "billing-service", key: "billing-0123456789abcdef", permissions: ["read"] }, reports],
+    },
+  });
+  assert.equal((await cluster.up()).code, 0);
+  await cluster.write({
+    security: { audit: { enabled: false }, api_keys: [{ ...reports, key: "reports-fedcba9876543210" }] },
+  });
+  const { code, stdout } = await cluster.preview(["--stack", stack, "--look", "--fail-on", "interrupts-writes"]);
+  assert.equal(code, 1, stdout);
+  assert.match(stdout, /The key `billing-service` is revoked/);
+  await assertPrediction(t, "keys", "revokes-access", { kept: three });
+  await cluster.write({});
+  assert.equal((await cluster.up()).code, 0);
 });
 
 test("rename: the data belongs to the old name", async (t) => {

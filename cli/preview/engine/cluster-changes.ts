@@ -4,7 +4,8 @@ import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { type ClusterChange, formatList, type NodeChange, type NodeOption } from "../clusters.ts";
-import { describeChange } from "../values.ts";
+import { describeChange, describeSecretList } from "../values.ts";
+import { readSpecs, type SpecChange } from "./specs.ts";
 import type { Step } from "./steps.ts";
 
 /** The resources that carry the config of one node. */
@@ -37,8 +38,9 @@ export function findClusters(all: readonly Step[]): { clusters: ClusterChange[];
   const steps = all.filter(({ action }) => action !== "import" && action !== "other");
   const found = [...Map.groupBy(steps.filter(carriesNodes), ({ parent }) => parent)].map(([parent, carriers]) => {
     const siblings = steps.filter((step) => step.parent === parent);
+    const specs = readSpecs(steps.find(({ urn }) => urn === parent));
     const parts = carriers.map((step) =>
-      step.type === membersType ? analyzePods(step, siblings) : analyzeNode(step, siblings),
+      (step.type === membersType ? analyzePods : analyzeNode)(step, siblings, getChangedOptions(step, specs)),
     );
     const names = carriers.map((step) => mapAt(getConfig(step), "cluster")["name"]);
     const cluster: ClusterChange = {
@@ -68,7 +70,7 @@ function getConfig({ new: now, old }: Step): Readonly<Record<string, unknown>> {
 }
 
 /** Handles a process, a systemd unit, or a config file with its container. */
-function analyzeNode(step: Step, siblings: readonly Step[]): NodeChanges {
+function analyzeNode(step: Step, siblings: readonly Step[], options: readonly NodeOption[]): NodeChanges {
   // Resource names, unlike inputs, are never secret.
   const base = step.name.replace(/-config$/, "");
   const container = siblings.find(
@@ -78,7 +80,6 @@ function analyzeNode(step: Step, siblings: readonly Step[]): NodeChanges {
       (action === "delete") === (step.action === "delete"),
   );
   const { id, role } = mapAt(getConfig(step), "node");
-  const options = getChangedOptions(step);
   const node: NodeChange = {
     id: typeof id === "string" ? id : step.name,
     member: role !== "gateway",
@@ -125,7 +126,7 @@ function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOpt
 }
 
 /** Handles the members of a StatefulSet. The resource holds the config of the first member. */
-function analyzePods(step: Step, siblings: readonly Step[]): NodeChanges {
+function analyzePods(step: Step, siblings: readonly Step[], options: readonly NodeOption[]): NodeChanges {
   const [before, after] = [getNodeIds(step.old), step.action === "delete" ? [] : getNodeIds(step.new)];
   if (before === undefined || after === undefined) {
     const outcome = step.action === "same" ? { outcome: "stays" as const } : unknownConfig;
@@ -135,7 +136,6 @@ function analyzePods(step: Step, siblings: readonly Step[]): NodeChanges {
     ({ type, name }) => type === statefulSetType && name === step.name.replace(/before$/, "nodes"),
   );
   const paths = set?.changes.map(({ path }) => path) ?? [];
-  const options = getChangedOptions(step);
   // `rolls` is a secret, so only the provider can compare it.
   const podsRestart =
     step.changes.some(({ path }) => path === "rolls") || paths.some((path) => path.startsWith("spec.template"));
@@ -172,14 +172,16 @@ function getNodeIds({ nodes = [] }: Step["old"]): string[] | undefined {
 }
 
 /** Returns the options that the provider reported as changed, which include secret options. */
-export function getChangedOptions({ old, new: now, action }: Step): NodeOption[] {
+export function getChangedOptions({ old, new: now, action }: Step, specs?: SpecChange): NodeOption[] {
   if (action === "create" || action === "delete") return [];
   return Object.entries(mapAt(now, onChangeProperty)).flatMap(([option, effect]) => {
     const sections = option.split(".");
     const name = sections.pop() ?? "";
     const [before, after] = [old, now].map(({ config }) => mapAt(config, ...sections)[name]);
     const secret = before === undefined && after === undefined;
-    const rows = secret ? [{ option, before: hidden, after: hidden }] : describeChange(option, before, after);
+    const ofList = before === undefined || after === undefined ? describeSecretList(option, specs) : undefined;
+    const rows =
+      ofList ?? (secret ? [{ option, before: hidden, after: hidden }] : describeChange(option, before, after));
     return rows.map((row) => ({ ...row, effect: String(effect), apply: parseApplyMode(String(effect)) }));
   });
 }

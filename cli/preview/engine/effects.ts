@@ -118,7 +118,7 @@ const failedRequests: Effect = ["restarts-nodes", "Requests fail while these res
 function getOverrideEffect(paths: readonly string[], step: Step): Effect | undefined {
   const isSet = (name: string): boolean => paths.includes(name) && mapAt(step.new)[name] !== undefined;
   if (isSet("acceptDataLoss")) return ["deletes-data", "target.accept_data_loss gives up the data of"];
-  return isSet("takeOver") ? ["interrupts-writes", "target.take_over replaces the clients' keys of"] : undefined;
+  return isSet("takeOver") ? ["revokes-access", "target.take_over replaces the clients' keys of"] : undefined;
 }
 
 const rules: readonly Rule[] = [

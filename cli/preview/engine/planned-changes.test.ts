@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { rejectionNotePrefix } from "../../../components/provider/core/handler.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
-import { dataDeletionPrefix } from "../../../components/provider/node/on-change.ts";
+import { impactPrefixes } from "../../../components/provider/node/on-change.ts";
 import type { Verdict } from "../report.ts";
 import { evaluateEvents } from "./planned-changes.ts";
 import { diagnostic, secret, step, buildUrn } from "./testing/events.ts";
@@ -379,7 +379,9 @@ test("shows secret values as hidden", () => {
 
 test("an option that deletes data is reported once, however many nodes warn about it", () => {
   const deletion = "backup.retention is lowered, which deletes older backups.";
-  const notes = ["a", "b"].map((id) => diagnostic("warning", `${dataDeletionPrefix}${deletion}\n`, buildUrn(node, id)));
+  const notes = ["a", "b"].map((id) =>
+    diagnostic("warning", `${impactPrefixes["deletes-data"]}${deletion}\n`, buildUrn(node, id)),
+  );
   const { verdict, reason, warnings } = evaluateEvents([...nodes(8080), ...notes], false);
   assert.deepEqual([verdict, reason, warnings], ["deletes-data", deletion, []]);
 });

@@ -1,16 +1,25 @@
 /** Evaluates the changes that the engine plans for a stack. Pure. */
 import { applyOrder, clusterSpecSchema, isMap, listOptions, schemaAt, wirePath } from "@quorumkit/schema";
+import type { ImpactKind } from "@quorumkit/schema/internal/kit/impact.ts";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { rejectionNotePrefix } from "@quorumkit/components/internal/provider/core/handler.ts";
 import { pullNoteSuffix } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
-import { dataDeletionPrefix } from "@quorumkit/components/internal/provider/node/on-change.ts";
+import { impactPrefixes } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { evaluateClusters, formatList } from "../clusters.ts";
-import { unknownFindings, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
+import {
+  unknownFindings,
+  type Finding,
+  type OptionChange,
+  reportImpacts,
+  type StackPreview,
+  summarize,
+} from "../report.ts";
 import { findClusters, containerType } from "./cluster-changes.ts";
 import { evaluateEffects } from "./effects.ts";
 import { countResources, describeStep, isKitResource, isCustomResource, type Step, toSteps } from "./steps.ts";
+import { findImpacts } from "./impacts.ts";
 import { findMonitoringChanges } from "./monitoring-changes.ts";
 
 /** The result for a stack whose event log is complete. */
@@ -27,6 +36,7 @@ export function evaluateEvents(
   const { clusters, explained } = findClusters(steps);
   const nodes = evaluateClusters(clusters);
   const unknown = findUnknownOptions(steps);
+  const impacts = reportImpacts(findImpacts(steps, notes.impacts));
   const changing = steps.filter(
     (step) => step.action === "other" || (isCustomResource(step) && step.action !== "same"),
   );
@@ -36,7 +46,7 @@ export function evaluateEvents(
       reason: `In the cluster's current state: ${reason.replace(/\.$/, "")}.`,
     })),
     ...unknownFindings(unknown.length === 0 ? [] : [describeUnknown(unknown)]),
-    ...notes.deletions.map((reason): Finding => ({ verdict: "deletes-data", reason })),
+    ...impacts.findings,
     ...nodes.findings,
     ...evaluateEffects(changing, explained),
     ...findLostProtection(steps),
@@ -48,7 +58,7 @@ export function evaluateEvents(
     resources: countResources(steps),
     order: nodes.order,
     ...findMonitoringChanges(steps),
-    warnings: [...notes.warnings, ...nodes.warnings, ...driftNotes(steps, notes.infos)],
+    warnings: [...impacts.warnings, ...notes.warnings, ...nodes.warnings, ...driftNotes(steps, notes.infos)],
     unchecked: probed || changing.length === 0 ? notes.unchecked : listUnchecked(steps),
   };
 }
@@ -75,11 +85,16 @@ export function collectNotes(events: readonly EngineEvent[]) {
       text.endsWith(pullNoteSuffix) ? [`Whether the image exists: ${text}`] : [],
     ),
     rejections: withoutPrefix(infos, rejectionNotePrefix),
-    deletions: withoutPrefix(own, dataDeletionPrefix),
+    impacts: Object.entries(impactPrefixes).flatMap(([kind, prefix]) =>
+      withoutPrefix(own, prefix).map((reason) => ({ kind: kind as ImpactKind, reason })),
+    ),
     warnings: [
       ...new Set([
         ...own
-          .filter(({ severity, text }) => severity === "warning" && !text.startsWith(dataDeletionPrefix))
+          .filter(
+            ({ severity, text }) =>
+              severity === "warning" && !Object.values(impactPrefixes).some((prefix) => text.startsWith(prefix)),
+          )
           .map(({ text }) => text),
         ...foreign.map(({ urn = "" }) => describeForeign(urn)),
       ]),

@@ -27,8 +27,8 @@ import {
   sourceOfTruthLabels,
 } from "./phrases.ts";
 
-/** Maximum displayed lengths of names, values, sentences and Pulumi output. */
-const maxLengths = { name: 60, value: 80, sentence: 1000, block: 4000 };
+/** Maximum displayed lengths of names, values, sentences and Pulumi output. Of the values, only certificates are longer. */
+const maxLengths = { name: 60, option: 300, value: 600, sentence: 4000, block: 4000 };
 const maxNamesPerLine = 20;
 
 const codeName = (name: string): string => code(name, maxLengths.name);
@@ -157,7 +157,7 @@ function renderDetails(stack: StackPreview): string[] {
 function optionRow({ option, before, after, effect, nodes }: OptionChange): string[] {
   const [old, now] = showDifference(sanitize(before), sanitize(after));
   const values = [old, now].map((value) => code(value, maxLengths.value));
-  return [codeName(option), ...values, prose(effect), listNames(nodes, maxNamesPerLine, plainName)];
+  return [code(option, maxLengths.option), ...values, prose(effect), listNames(nodes, maxNamesPerLine, plainName)];
 }
 
 /** Trims two long values to start near their first difference. */

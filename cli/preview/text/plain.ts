@@ -28,6 +28,7 @@ const colours: Readonly<Record<Verdict, Colour>> = {
   refused: "red",
   unknown: "red",
   "deletes-data": "red",
+  "revokes-access": "red",
   "interrupts-writes": "red",
   "restarts-nodes": "yellow",
   "rolls-nodes": "yellow",

@@ -69,11 +69,11 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
 
   return createHandler(kubernetesMembersBeforeInputs, {
     replacing: ["namespace", "statefulSet", "cluster"],
-    secrets: ["joinToken"],
+    secrets: ["joinToken", "secretConfig"],
     outputs: ["admissions"],
     getId: ({ namespace, statefulSet }) => `${namespace}/${statefulSet}`,
     // The config is compared option by option.
-    isCompared: (name) => name !== "config",
+    isCompared: (name) => name !== "config" && name !== "secretConfig",
 
     check(_context, olds, news) {
       const failures = checkInputs(kubernetesMembersBeforeInputs, news);
@@ -81,10 +81,16 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
     },
 
     completeInputs: (context, olds, news) =>
-      completeOnChange(context, olds, news, ({ apply }, hot) => {
-        if (hot) return "hot, reloaded without a restart";
-        return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
-      }),
+      // Earlier releases did not record the secrets, which would all appear to be new.
+      completeOnChange(
+        context,
+        olds,
+        olds?.["secretConfig"] ? news : { ...news, secretConfig: undefined },
+        ({ apply }, hot) => {
+          if (hot) return "hot, reloaded without a restart";
+          return `${apply}, ${apply === "hot" ? "applied by the new pods" : "replaces the pods one at a time, the leader last"}`;
+        },
+      ),
 
     diff: (_context, request) => ({ changes: listChangesWithEffects(request) }),
 

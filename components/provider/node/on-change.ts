@@ -1,6 +1,7 @@
 /** Exposes the effect of changed options as a resource property, so that it appears in every preview format. */
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
-import { listDataDeletions } from "@quorumkit/schema/internal/data-deletions.ts";
+import { listNodeImpacts } from "@quorumkit/schema/internal/impacts.ts";
+import type { ImpactKind } from "@quorumkit/schema/internal/kit/impact.ts";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
 import type { Diff, DiffRequest } from "../core/create-handler.ts";
 import { describeChangeEffect } from "./reconcile-plan.ts";
@@ -9,11 +10,15 @@ import { getComparableConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
 /** The property exists only in the update that changes something, and is removed in the next. */
 export const onChangeProperty = "onChange";
 
-/** Starts the warnings from which `quorumkit preview` derives the verdict `deletes-data`. */
-export const dataDeletionPrefix = "this change deletes data: ";
+/** Start the warnings from which `quorumkit preview` derives the impacts. */
+export const impactPrefixes: Readonly<Record<ImpactKind, string>> = {
+  "deletes-data": "this change deletes data: ",
+  "revokes-access": "this change revokes access: ",
+  "weakens-protection": "this change weakens a protection: ",
+};
 
 /**
- * Returns the effect of each changed option, by its config-file name, and warns about those that delete data. `effect`
+ * Returns the effect of each changed option, by its config-file name, and warns about those with an impact. `effect`
  * receives whether all changes are hot.
  */
 export async function completeOnChange(
@@ -29,10 +34,13 @@ export async function completeOnChange(
       await log("warning", "the node's options are known only during the update, which may reject them or delete data");
     return {};
   }
-  const desired = getComparableConfig(news);
-  for (const deletion of listDataDeletions(recorded, desired)) await log("warning", `${dataDeletionPrefix}${deletion}`);
   // Without its secrets, the config would appear to have lost options.
-  if (unknowns?.has("secretConfig") === true) return {};
+  const hasSecrets = unknowns?.has("secretConfig") !== true;
+  const desired = getComparableConfig(news);
+  const compared = hasSecrets ? recorded : (getRecordedConfig({ ...olds, secretConfig: undefined }) ?? recorded);
+  for (const { kind, reason } of listNodeImpacts(compared, desired))
+    await log("warning", `${impactPrefixes[kind]}${reason}`);
+  if (!hasSecrets) return {};
   const changes = listChanges(nodeConfigSchema, recorded, desired);
   if (changes.length === 0) return {};
   const hot = strongestApply(changes) === "hot";

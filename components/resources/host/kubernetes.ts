@@ -69,7 +69,10 @@ export class KubernetesMembersBefore extends KitResource {
   declare readonly admissions: pulumi.Output<Record<string, string>>;
 
   constructor(name: string, args: KubernetesMembersBeforeArgs, opts?: pulumi.CustomResourceOptions) {
-    super(KubernetesMembersBefore.__pulumiType, name, { admissions: undefined, ...args }, opts, ["joinToken"]);
+    super(KubernetesMembersBefore.__pulumiType, name, { admissions: undefined, ...args }, opts, [
+      "joinToken",
+      "secretConfig",
+    ]);
   }
 }
 

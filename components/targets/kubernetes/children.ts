@@ -200,7 +200,13 @@ function createMembersBefore(
 ): KubernetesMembersBefore {
   const { component, name, plan } = context;
   const config = plan.apply(({ plan: { nodes } }) => nodes[0]?.content.config ?? {});
-  const args = override(context, "before", { ...members, config }, ["cluster", "nodes", "joinToken", "rolls"]);
+  const secretConfig = pulumi.secret(plan.apply(({ plan: { nodes } }) => nodes[0]?.content.secretConfig ?? {}));
+  const args = override(context, "before", { ...members, config, secretConfig }, [
+    "cluster",
+    "nodes",
+    "joinToken",
+    "rolls",
+  ]);
   return new KubernetesMembersBefore(`${name}-before`, args, { parent: component, dependsOn });
 }
 

@@ -14,11 +14,51 @@ import {
 import { matching } from "../../kit/matching.ts";
 import { immutableTags, tagRetention } from "./tag-options.ts";
 import { upstream } from "./upstreams.ts";
+import { coversPattern } from "../../kit/covers.ts";
+import { deletes, hides, locksOut, weakens } from "../../kit/impact.ts";
+import {
+  assigned,
+  changed,
+  disabled,
+  enabled,
+  entryRemoved,
+  extended,
+  lowered,
+  movedTowards,
+  raised,
+  reduced,
+  replaced,
+  sizeLowered,
+  when,
+  whileOn,
+} from "../../kit/triggers.ts";
+import {
+  cacheExpires,
+  immutableTagsExpire,
+  immutableTagsReduced,
+  maxAgeRemoved,
+  quotaTightened,
+  tagRulesTightened,
+  unprefixedUpstreamAdded,
+} from "./triggers.ts";
 
 const placementOption = (description: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
     description,
     apply: "hot",
+    impact: [
+      locksOut(
+        whileOn(
+          "multiRegion",
+          when("restricted", ({ after }) => after !== "anywhere"),
+        ),
+        "clients in the excluded regions",
+      ),
+      weakens(
+        when("changed from a restriction", ({ before }) => before !== "anywhere"),
+        "data residency",
+      ),
+    ],
   });
 
 const classPlacement = (repositories: string) =>
@@ -30,17 +70,19 @@ const s3 = section(
     bucket: option(bucketName().optional(), {
       description: "Name of the bucket that stores the artifacts.",
       apply: "migrate",
+      impact: hides(changed, "the artifacts in the old storage"),
       example: "maif-artifacts",
     }),
     region: option(
       matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "a region name: up to 63 lower-case letters, digits and hyphens").default(
         "us-east-1",
       ),
-      { description: "Region of the bucket.", apply: "rolling" },
+      { description: "Region of the bucket.", apply: "rolling", impact: "none" },
     ),
     endpoint: option(httpUrl().optional(), {
       description: "URL of an S3-compatible service. Default: the AWS endpoint of the region.",
       apply: "rolling",
+      impact: hides(changed, "the artifacts in the old service, unless both URLs lead to the same one"),
       example: "https://s3.example.com",
     }),
     prefix: option(
@@ -51,27 +93,32 @@ const s3 = section(
       {
         description: "Prefix of all object keys.",
         apply: "migrate",
+        impact: hides(changed, "the artifacts in the old storage"),
         example: "maif/",
       },
     ),
     pathStyle: option(z.boolean().default(false), {
       description: "Puts the bucket name in the path instead of the host name. Most services other than AWS need this.",
       apply: "rolling",
+      impact: "none",
     }),
     checksums: option(z.boolean().optional(), {
       description:
         "Sends CRC32 checksums, which some services require and others reject. Default: only to AWS. Every request is also signed with the SHA-256 of its body.",
       apply: "rolling",
+      impact: "none",
       example: true,
     }),
     accessKeyId: option(z.string().min(1).optional(), {
       description: "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used.",
       apply: "rolling",
+      impact: "none",
       secret: true,
     }),
     secretAccessKey: option(z.string().min(1).optional(), {
       description: "Secret access key that belongs to access_key_id.",
       apply: "rolling",
+      impact: "none",
       secret: true,
     }),
   },
@@ -84,10 +131,12 @@ const storage = section(
       description:
         "Stores blocks on the disks of the members (`filesystem`), or in a bucket that all nodes share (`s3`).",
       apply: "migrate",
+      impact: hides(changed, "the artifacts in the old storage"),
     }),
     directory: option(absolutePath().optional(), {
       description: "Directory of the blocks and the cache. Default: `artifacts` in the node's data directory.",
       apply: "migrate",
+      impact: hides(changed, "the artifacts in the old storage"),
       writes: "optional-directory",
       example: "/var/lib/maif/artifacts",
     }),
@@ -96,6 +145,7 @@ const storage = section(
       description:
         "Starts or restores the cluster although content is missing from its storage. Set it to the value that the refusal names, which applies only to that loss.",
       apply: "hot",
+      impact: deletes(assigned, "the record of the missing content, which is then lost"),
       example: "loss-9f2c41d07a3b",
     }),
   },
@@ -110,11 +160,19 @@ const placement = section(
     sensitiveRepositories: option(repositoryPatterns(), {
       description: "Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards.",
       apply: "hot",
+      impact: [
+        locksOut(whileOn("multiRegion", extended(coversPattern)), "clients in the excluded regions"),
+        weakens(reduced(coversPattern), "data residency"),
+      ],
       example: ["hr/*"],
     }),
     complianceRepositories: option(repositoryPatterns(), {
       description: "Repositories of the class `compliance`, which takes precedence over `sensitive`.",
       apply: "hot",
+      impact: [
+        locksOut(whileOn("multiRegion", extended(coversPattern)), "clients in the excluded regions"),
+        weakens(reduced(coversPattern), "data residency"),
+      ],
       example: ["eu/*"],
     }),
     sensitiveData: classPlacement("`sensitive_repositories`"),
@@ -124,12 +182,17 @@ const placement = section(
     specificRegions: option(z.array(dnsLabel()).max(64).default([]), {
       description: "The regions, by their names in regions.list, that `specific_region` stands for.",
       apply: "hot",
+      impact: [locksOut(reduced(), "clients in those regions"), weakens(extended(), "data residency")],
       example: ["eu-west-1"],
     }),
     onPremisesRegions: option(z.array(dnsLabel()).max(64).optional(), {
       description:
         "The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`.",
       apply: "hot",
+      impact: [
+        locksOut(whileOn("multiRegion", changed), "clients in the excluded regions"),
+        weakens(whileOn("multiRegion", changed), "data residency"),
+      ],
       example: ["frankfurt"],
     }),
   },
@@ -144,11 +207,13 @@ const failureDetection = section(
     interval: option(duration({ min: "100ms", max: "10m" }).default("10s"), {
       description: "How often each node checks which members are reachable.",
       apply: "hot",
+      impact: "none",
     }),
     threshold: option(z.int().min(1).max(100).default(3), {
       description: "Consecutive failed checks after which a member counts as lost.",
       unit: "intervals",
       apply: "hot",
+      impact: "none",
     }),
   },
 );
@@ -164,10 +229,12 @@ const repair = section(
       description:
         "Enables periodic scrubs. Regardless of it, every read verifies its blocks, and members fetch the blocks that they lack.",
       apply: "hot",
+      impact: weakens(disabled, "the detection of corrupted blocks"),
     }),
     interval: option(duration({ min: "1m", max: "30d" }).default("24h"), {
       description: "How often each member reads and verifies all of its blocks.",
       apply: "hot",
+      impact: weakens(raised, "the detection of corrupted blocks"),
     }),
   },
 );
@@ -178,29 +245,30 @@ const garbageCollection = section(
     enabled: option(z.boolean().default(true), {
       description: "Enables garbage collection. Without it, nothing expires and no space is freed.",
       apply: "hot",
-      deletesData: { when: "enabled", what: "expired versions and unreferenced blobs" },
+      impact: deletes(enabled, "expired versions and unreferenced blobs"),
     }),
     interval: option(duration({ min: "1s", max: "7d" }).default("10m"), {
       description: "Time between two garbage collection runs.",
       apply: "hot",
+      impact: "none",
     }),
     gracePeriod: option(duration({ min: "1s", max: "30d" }).default("12h"), {
       description:
         "How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push.",
       apply: "hot",
-      deletesData: { when: "lowered", what: "unreferenced blobs sooner" },
+      impact: deletes(lowered, "unreferenced blobs sooner"),
     }),
     undeleteWindow: option(duration({ min: "1s", max: "365d" }).optional(), {
       description:
         "How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period.",
       apply: "hot",
-      deletesData: { when: "lowered", what: "deleted images and tags sooner, and permanently" },
+      impact: deletes(lowered, "deleted images and tags sooner, and permanently"),
       example: "7d",
     }),
     uploadTtl: option(duration({ min: "1s", max: "30d" }).default("24h"), {
       description: "How long an upload may receive no data before it is discarded.",
       apply: "hot",
-      deletesData: { when: "lowered", what: "paused uploads sooner" },
+      impact: deletes(lowered, "paused uploads sooner"),
     }),
   },
 );
@@ -216,20 +284,23 @@ const retention = section(
       description: "Number of newest versions to keep in each repository.",
       unit: "versions",
       apply: "hot",
-      deletesData: { when: "lowered", what: "older untagged versions" },
+      impact: deletes(lowered, "older untagged versions"),
       example: 10,
     }),
     maxAge: option(duration({ min: "1s", max: "36500d" }).optional(), {
       description:
         "Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull.",
       apply: "hot",
-      deletesData: { when: "lowered", what: "older untagged versions" },
+      impact: [
+        deletes(lowered, "older untagged versions"),
+        deletes(maxAgeRemoved, "the untagged images that it kept from `keep_versions` or `tags`"),
+      ],
       example: "90d",
     }),
     tags: option(z.array(tagRetention).max(100).optional(), {
       description: "Rules by which tags expire. A version is deleted when its last tag expires.",
       apply: "hot",
-      deletesData: { when: "changed", what: "the tags that the rules do not keep, and their versions" },
+      impact: deletes(tagRulesTightened, "tags and their versions"),
       example: [{ repositories: ["team-a/*"], tags: ["pr-*"], keep_last: 10 }],
     }),
   },
@@ -241,11 +312,13 @@ const quota = section(
     repositories: option(requiredRepositoryPatterns(), {
       description: "The repositories that share the quota: names, or prefixes followed by `*`.",
       apply: "hot",
+      impact: "list",
       example: ["team-a/*"],
     }),
     maxSize: option(size({ min: "1Mi", max: "1000Ti" }), {
       description: "Maximum size of their distinct blobs and incomplete uploads. Pushes beyond it are rejected.",
       apply: "hot",
+      impact: "list",
       example: "100Gi",
     }),
   },
@@ -262,12 +335,14 @@ const ollamaKey = section(
       {
         description: "The content of the server's `~/.ollama/id_ed25519.pub`.",
         apply: "hot",
+        impact: "none",
         example: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
       },
     ),
     repositories: option(requiredRepositoryPatterns(), {
       description: "The repositories that it may pull: names, or prefixes followed by `*`.",
       apply: "hot",
+      impact: locksOut(reduced(coversPattern), "its server from those repositories"),
       example: ["models/*"],
     }),
   },
@@ -280,6 +355,7 @@ export const artifacts = section(
       description:
         "Accepted only for compatibility with MAIF. The actual role follows from `node.role`: every member accepts writes and stores copies, and a gateway is a cache node.",
       apply: "rolling",
+      impact: "none",
       onlyChecked: true,
       example: "cache",
     }),
@@ -288,56 +364,77 @@ export const artifacts = section(
         "Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower.",
       unit: "copies",
       apply: "hot",
-      deletesData: { when: "lowered", what: "copies of each block" },
+      impact: [deletes(lowered, "copies of each block"), weakens(lowered, "redundancy")],
       env: ["MAIF_REPLICATION_FACTOR"],
       example: 3,
     }),
     consistencyLevel: option(z.enum(["one", "quorum", "all"]).default("quorum"), {
       description: "Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them.",
       apply: "hot",
+      impact: weakens(movedTowards("all", "quorum", "one"), "the durability of acknowledged pushes"),
     }),
     blockSize: option(size({ min: "64Ki", max: "64Mi" }).default("4Mi"), {
       description: "Maximum size of the blocks of new blobs. A block is the unit of verification, repair and caching.",
       apply: "hot",
+      impact: "none",
     }),
     maxArtifactSize: option(size({ min: "1Mi", max: "5Ti" }).default("10Gi"), {
       description: "Maximum size of one file or layer.",
       apply: "hot",
+      impact: locksOut(sizeLowered, "clients that push larger files"),
     }),
     cacheSize: option(size({ min: "1Mi", max: "100Ti" }).default("10Gi"), {
       description:
         "Disk space for cached blocks on each gateway, and with the backend `s3` on each member too. The least recently used blocks are evicted first.",
       apply: "hot",
+      impact: "none",
     }),
     publicRepositories: option(repositoryPatterns(), {
       description: "Repositories that clients may read without a credential if authentication is enabled.",
       apply: "hot",
+      impact: [
+        locksOut(reduced(coversPattern), "clients without a credential"),
+        weakens(extended(coversPattern), "authentication"),
+      ],
       example: ["library/*"],
     }),
     immutableTags: option(z.array(immutableTags).max(100).optional(), {
       description: "Tags that cannot be moved or deleted, and that never expire.",
       apply: "hot",
-      deletesData: { when: "reduced", what: "the formerly immutable tags that `retention.tags` does not keep" },
+      impact: [
+        deletes(immutableTagsExpire, "those that `retention.tags` does not keep"),
+        weakens(immutableTagsReduced, "their protection against overwriting"),
+      ],
       example: [{ repositories: ["*"], tags: ["v*"] }],
     }),
     quotas: option(z.array(quota).max(1_000).optional(), {
       description: "Storage quotas. A push must fit into every quota that matches its repository.",
       apply: "hot",
+      impact: locksOut(quotaTightened, "pushes beyond the quota"),
       example: [{ repositories: ["team-a/*"], max_size: "100Gi" }],
     }),
     upstreams: option(z.array(upstream).max(64).optional(), {
       description: "The registries that this one is a pull-through cache for.",
       apply: "hot",
+      impact: [
+        deletes(cacheExpires, "the cached images that those rules do not keep"),
+        hides(unprefixedUpstreamAdded, "the local repositories with those names"),
+        locksOut(entryRemoved(), "the affected clients"),
+      ],
+      entries: { noun: "upstream", field: "registry" },
       example: [{ registry: "docker.io" }],
     }),
     ollamaKeys: option(z.array(ollamaKey).max(1_000).optional(), {
       description: "The Ollama servers that may pull private models. It needs `external_url`.",
       apply: "hot",
+      impact: locksOut(entryRemoved("revoked"), "the affected servers"),
+      entries: { noun: "Ollama key", field: "publicKey" },
     }),
     externalUrl: option(httpUrl().optional(), {
       description:
         "The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it.",
       apply: "hot",
+      impact: locksOut(replaced, "clients that can reach only the old URL"),
       example: "https://registry.example.com",
     }),
     storage: storage.prefault({}),

@@ -12,16 +12,19 @@ const selector = (example: string) => ({
   repositories: option(requiredRepositoryPatterns(), {
     description: "The repositories that the rule applies to: names, or prefixes followed by `*`.",
     apply: "hot",
+    impact: "list",
     example: ["team-a/*"],
   }),
   tags: option(tagPatterns().min(1), {
     description: "The tags that the rule applies to. `*` matches any characters.",
     apply: "hot",
+    impact: "list",
     example: [example],
   }),
   except: option(tagPatterns().optional(), {
     description: "Tags that the rule does not apply to, although they match `tags`.",
     apply: "hot",
+    impact: "list",
     example: ["latest"],
   }),
 });
@@ -42,16 +45,19 @@ export const tagRetention = section(
       description: "Keeps this number of the most recently pushed matching tags in each repository.",
       unit: "tags",
       apply: "hot",
+      impact: "list",
       example: 10,
     }),
     keepPushedWithin: option(duration({ min: "1s", max: "36500d" }).optional(), {
       description: "Keeps the tags that were pushed or moved within this time.",
       apply: "hot",
+      impact: "list",
       example: "14d",
     }),
     keepPulledWithin: option(duration({ min: "1s", max: "36500d" }).optional(), {
       description: "Keeps the tags whose manifest was pulled or pushed within this time.",
       apply: "hot",
+      impact: "list",
       example: "30d",
     }),
   },

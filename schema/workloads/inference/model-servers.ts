@@ -10,6 +10,8 @@ import { cpuQuantity, objectName } from "../../kit/string-formats.ts";
 import { matching } from "../../kit/matching.ts";
 import { type EngineDeployment, isDeployed } from "../engine.ts";
 import type { SystemName } from "../index.ts";
+import { hides, weakens } from "../../kit/impact.ts";
+import { changed, disabled } from "../../kit/triggers.ts";
 
 const gpus = section(
   { title: "GPUs", description: "GPU allocation of each model server." },
@@ -19,6 +21,7 @@ const gpus = section(
         "Number of GPUs for each model server. With 0, models run on the CPU. On the target hosts, any other number gives it all GPUs of its host.",
       unit: "GPUs",
       apply: "rolling",
+      impact: "none",
     }),
     resource: option(
       matching(
@@ -28,6 +31,7 @@ const gpus = section(
       {
         description: "Name of the Kubernetes extended resource that represents a GPU.",
         apply: "rolling",
+        impact: "none",
         onlyOn: "kubernetes",
       },
     ),
@@ -38,17 +42,20 @@ const gpus = section(
       {
         description: "Device driver for Docker's GPU request.",
         apply: "rolling",
+        impact: "none",
         onlyOn: "compose",
       },
     ),
     deviceIds: option(z.array(z.string().min(1).max(128)).max(64).default([]), {
       description: "Specific GPUs of the Docker host, by index or UUID. Use it instead of count.",
       apply: "rolling",
+      impact: "none",
       example: ["0"],
     }),
     runtimeClass: option(objectName().optional(), {
       description: "RuntimeClass of the pods, if the GPUs require one.",
       apply: "rolling",
+      impact: "none",
       onlyOn: "kubernetes",
       example: "nvidia",
     }),
@@ -62,15 +69,18 @@ const requests = section(
       description: "CPU request of each model server, on Kubernetes and in a Swarm stack file.",
       unit: "cores",
       apply: "rolling",
+      impact: "none",
     }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("2Gi"), {
       description: "Memory request of each model server, on Kubernetes and in a Swarm stack file.",
       apply: "rolling",
+      impact: "none",
     }),
     storage: option(size({ min: "100Mi", max: "1000Ti" }).default("50Gi"), {
       description:
         "Size of each model server's volume for models. Volumes can be expanded in place, but cannot shrink.",
       apply: "hot",
+      impact: "none",
       onlyOn: "kubernetes",
     }),
   },
@@ -83,11 +93,13 @@ const limits = section(
       description: "CPU limit of each model server that runs in a container.",
       unit: "cores",
       apply: "rolling",
+      impact: "none",
     }),
     memory: option(size({ min: "64Mi", max: "64Ti" }).default("16Gi"), {
       description:
         "Memory limit of each model server that runs in a container. A model server that exceeds it is OOM-killed.",
       apply: "rolling",
+      impact: "none",
     }),
   },
 );
@@ -102,11 +114,13 @@ export const modelServers = section(
       description:
         "Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on hosts, Compose and Kubernetes, and `external` on other targets.",
       apply: "migrate",
+      impact: hides(changed, "the models of the old servers"),
       decides: ["compose"],
     }),
     image: option(imageName().default("ollama/ollama:0.24.0"), {
       description: "Container image of the model server, if it runs as a container.",
       apply: "rolling",
+      impact: "none",
     }),
     requests: requests.prefault({}),
     limits: limits.prefault({}),
@@ -115,6 +129,7 @@ export const modelServers = section(
       description:
         "Keeps the model volumes when the stack is destroyed. Except on Compose, it must equal the target's keep_data.",
       apply: "hot",
+      impact: weakens(disabled, "the protection against deletion"),
       decides: ["compose"],
     }),
   },

@@ -139,6 +139,8 @@ export const kubernetesMembersBeforeInputs = defineInputs({
   patience: durationInput.default("20s"),
   /** A member's config in file format, without secrets. If set, a preview explains the effect of each changed option. */
   config: wireMap.optional(),
+  /** The rest of that config, so that a preview also finds a replaced credential. */
+  secretConfig: wireMap.optional(),
 });
 
 export const kubernetesDriftRepairInputs = defineInputs({
