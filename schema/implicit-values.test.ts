@@ -45,6 +45,7 @@ const values: Record<string, [unknown, unknown]> = {
   "monitoring.metricsHost": ["127.0.0.1", "0.0.0.0"],
   "tasks.retention.failedTasks": ["7d", "30d"],
   "tasks.retention.maxFailedTasks": [100_000, 10],
+  "artifacts.garbageCollection.undeleteWindow": ["12h", "7d"],
   "backup.keep.minimum": [3, 9],
   "backup.storage.path": ["/data-backups", "/backups"],
   "backup.storage.prefix": ["orders", "other"],

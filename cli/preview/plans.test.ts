@@ -46,6 +46,7 @@ const cases: [string, string | undefined, string, Verdict, RegExp][] = [
     "unknown",
     /^The effect/,
   ],
+  ["a higher quota of a key", keys("name: ci, quotas: { searches_per_day: 1 }"), keys("name: ci"), "hot", /^Nodes/],
   ["the API port", file(), file("api: { port: 8085 }"), "revokes-access", /^api\.port is changed.*one at a time/],
   [
     "the API port behind a load balancer",

@@ -159,9 +159,10 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
     ? ["members", "gateways"]
     : [];
   const evaluatedOptions = [...counts, ...evaluation.options.map(({ option }) => option)];
-  const others = changed.filter(
-    (path) => !evaluatedOptions.includes(path) && !(isGlobal(after.spec) && regionalOptions.test(path)),
-  );
+  // The row of a list entry starts with the path of its list.
+  const isEvaluated = (path: string): boolean =>
+    evaluatedOptions.some((option) => `${option.replace("[", ".")}.`.startsWith(`${path}.`));
+  const others = changed.filter((path) => !isEvaluated(path) && !(isGlobal(after.spec) && regionalOptions.test(path)));
   const impacts = reportImpacts([
     ...listSpecImpacts(before.spec, after.spec),
     ...staying.flatMap(([old, now]) => listNodeImpacts(old, now)),

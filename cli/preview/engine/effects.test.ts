@@ -28,6 +28,6 @@ test("setting an override of the data's identity can be blocked, and removing it
     return evaluateEvents([update], false).verdict;
   };
   assert.equal(evaluate("acceptDataLoss", {}, { acceptDataLoss: "data-01" }), "deletes-data");
-  assert.equal(evaluate("takeOver", {}, { takeOver: "owner-01" }), "interrupts-writes");
+  assert.equal(evaluate("takeOver", {}, { takeOver: "owner-01" }), "revokes-access");
   assert.equal(evaluate("acceptDataLoss", { acceptDataLoss: "data-01" }, {}), "hot");
 });

@@ -112,7 +112,7 @@ test("shows Pulumi's error output below the first line of a failure", () => {
 });
 
 test("shows the part in which long values differ", () => {
-  const before = JSON.stringify("🚀".repeat(100));
+  const before = JSON.stringify("🚀".repeat(400));
   const after = `${before.slice(0, -1)}!"`;
   const option = { option: "labels", before, after, effect: "", nodes: [] };
   const text = previewMarkdown(createPreview([{ ...hot, options: [option] }]), { limit });
