@@ -41,7 +41,7 @@ export function addPreviewCommand(program: Command, context: CliContext): void {
       examples([
         "preview",
         "preview --stack prod-eu prod-us --look",
-        "preview --since main --fail-on deletes-data",
+        "preview --since main --fail-on revokes-access",
         "preview --drift",
       ]),
     )

@@ -3,15 +3,15 @@ import type { Input } from "@pulumi/pulumi";
 
 /** A cluster and its supporting services. */
 export interface ClusterArgs {
-  /** Name of the cluster. It is the prefix of node and resource names. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts, global. */
+  /** Name of the cluster. It is the prefix of node and resource names. Impact: if changed, hides the data of the old cluster. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts, global. */
   name: string;
-  /** System that the cluster runs. It determines the workload, ports, API paths, metric prefix and defaults. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
+  /** System that the cluster runs. It determines the workload, ports, API paths, metric prefix and defaults. Impact: if changed, hides the data of the old system. Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   system: "ollamamax" | "coordinator" | "grape" | "maif";
   /** Environment preset. Its values override the system's defaults. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   preset?: "development" | "staging" | "production" | "high-availability";
   /** Cluster size preset. Its values override those of the environment preset. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   size?: "small" | "medium" | "large";
-  /** Number of members, the nodes that vote and store data: 1, 3, 5 or 7. Default: 1. Range: 1 to 7. Unit: nodes. Apply mode: rolling. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
+  /** Number of members, the nodes that vote and store data: 1, 3, 5 or 7. Impact: if lowered, weakens redundancy. Default: 1. Range: 1 to 7. Unit: nodes. Apply mode: rolling. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   members?: number;
   /** Number of gateways, the stateless nodes that serve the API from the members' store. Default: 0. Range: 0 to 100. Unit: nodes. Apply mode: hot. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   gateways?: number;
@@ -46,11 +46,11 @@ export interface ClusterArgs {
 
 /** Where the cluster runs. */
 export interface TargetArgs {
-  /** Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, a cluster on Kubernetes, or a cluster on Linux hosts with systemd. Default: "single-node". Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
+  /** Deployment target: a single node, a cluster of local processes, a cluster of containers on one Docker host, a cluster on Kubernetes, or a cluster on Linux hosts with systemd. Impact: if changed, hides the data of the old deployment. Default: "single-node". Apply mode: migrate. Must not be an Output on: single-node, local-cluster, compose, kubernetes, hosts. */
   kind?: "single-node" | "local-cluster" | "compose" | "kubernetes" | "hosts";
-  /** Gives up data that is missing, so that the cluster starts with what it finds: empty, with other data, or from a leftover restore. Set it to the ID that the refusal names. It works once, because the data then gets a new ID. Apply mode: hot. */
+  /** Gives up data that is missing, so that the cluster starts with what it finds: empty, with other data, or from a leftover restore. Set it to the ID that the refusal names. It works once, because the data then gets a new ID. Impact: if set or changed, deletes the record of the missing data, which is then lost. Apply mode: hot. */
   acceptDataLoss?: string;
-  /** Adopts a cluster that a different Pulumi state has deployed, and replaces its generated CA, tokens, API keys and backup password. Set it to the ID that the refusal names. It works once. Apply mode: hot. */
+  /** Adopts a cluster that a different Pulumi state has deployed, and replaces its generated CA, tokens, API keys and backup password. Set it to the ID that the refusal names. It works once. Impact: if set or changed, locks out clients that use the generated keys or trust the generated CA. Apply mode: hot. */
   takeOver?: string;
   singleNode?: TargetSingleNodeArgs;
   localCluster?: TargetLocalClusterArgs;
@@ -61,13 +61,13 @@ export interface TargetArgs {
 
 /** Deploys one node on one host. */
 export interface TargetSingleNodeArgs {
-  /** How the node runs: as a local process, as a Docker container, or as a systemd unit that is installed over SSH. Default: "process". Apply mode: migrate. Must not be an Output on: single-node. */
+  /** How the node runs: as a local process, as a Docker container, or as a systemd unit that is installed over SSH. Impact: if changed, hides the data of the old deployment. Default: "process". Apply mode: migrate. Must not be an Output on: single-node. */
   runOn?: "process" | "container" | "systemd";
   /** How long `pulumi up` waits for the node to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "60s". Range: 5s to 15m. Apply mode: hot. */
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. */
   stopTimeout?: string;
-  /** Keeps the data directory when the stack is destroyed. Default: true. Apply mode: hot. Must not be an Output on: single-node. */
+  /** Keeps the data directory when the stack is destroyed. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. Must not be an Output on: single-node. */
   keepData?: boolean;
   container?: TargetSingleNodeContainerArgs;
   systemd?: TargetSingleNodeSystemdArgs;
@@ -77,15 +77,15 @@ export interface TargetSingleNodeArgs {
 export interface TargetSingleNodeContainerArgs {
   /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.3.0". Apply mode: rolling. */
   image?: string;
-  /** Host address on which the node's API is published. A non-loopback address enables authentication and TLS, unless security.auth or api.tls overrides that. Default: "127.0.0.1". Apply mode: rolling. */
+  /** Host address on which the node's API is published. A non-loopback address enables authentication and TLS, unless security.auth or api.tls overrides that. Impact: if changed, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
   publishAddress?: string;
-  /** Docker endpoint, in the format of DOCKER_HOST. Default: "unix:///var/run/docker.sock". Apply mode: migrate. */
+  /** Docker endpoint, in the format of DOCKER_HOST. Impact: if changed, hides the data on the old host. Default: "unix:///var/run/docker.sock". Apply mode: migrate. */
   dockerHost?: string;
 }
 
 /** Runs the node as a hardened systemd unit, installed with the system's ssh client. */
 export interface TargetSingleNodeSystemdArgs {
-  /** Host to install the node on. Default: "127.0.0.1". Apply mode: migrate. */
+  /** Host to install the node on. Impact: if changed, hides the data on the old host. Default: "127.0.0.1". Apply mode: migrate. */
   host?: string;
   /** SSH port of the host. Default: 22. Range: 1 to 65535. Apply mode: hot. */
   sshPort?: number;
@@ -109,13 +109,13 @@ export interface TargetSingleNodeSystemdArgs {
 
 /** Runs several nodes as local processes, for development and tests. */
 export interface TargetLocalClusterArgs {
-  /** Offset between the ports of consecutive nodes. Default: 10. Range: 1 to 1000. Apply mode: migrate. */
+  /** Offset between the ports of consecutive nodes. Impact: if changed, locks out clients that connect to the old ports. Default: 10. Range: 1 to 1000. Apply mode: migrate. */
   portStep?: number;
   /** How long `pulumi up` waits for each node, and then the whole cluster, to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "60s". Range: 5s to 15m. Apply mode: hot. */
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. */
   stopTimeout?: string;
-  /** Keeps the data directories when the stack is destroyed. Default: true. Apply mode: hot. */
+  /** Keeps the data directories when the stack is destroyed. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. */
   keepData?: boolean;
 }
 
@@ -123,13 +123,13 @@ export interface TargetLocalClusterArgs {
 export interface TargetComposeArgs {
   /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.3.0". Apply mode: rolling. */
   image?: string;
-  /** Docker endpoint, in the format of DOCKER_HOST. It must be on the local host. Default: "unix:///var/run/docker.sock". Apply mode: migrate. */
+  /** Docker endpoint, in the format of DOCKER_HOST. It must be on the local host. Impact: if changed, hides the data on the old host. Default: "unix:///var/run/docker.sock". Apply mode: migrate. */
   dockerHost?: string;
-  /** Host address on which the load balancer is published. Use 0.0.0.0 for all interfaces. A non-loopback address enables authentication and TLS, unless security.auth or load_balancer.tls overrides that. Default: "127.0.0.1". Apply mode: rolling. */
+  /** Host address on which the load balancer is published. Use 0.0.0.0 for all interfaces. A non-loopback address enables authentication and TLS, unless security.auth or load_balancer.tls overrides that. Impact: if changed, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
   publishAddress?: string;
-  /** Host address on which the web UIs of Prometheus, Alertmanager and Grafana are published. On a non-loopback address, they are served through the load balancer, with TLS and Grafana's password. Defaults to publish_address if that is a loopback address, and otherwise to 127.0.0.1. Apply mode: rolling. */
+  /** Host address on which the web UIs of Prometheus, Alertmanager and Grafana are published. On a non-loopback address, they are served through the load balancer, with TLS and Grafana's password. Defaults to publish_address if that is a loopback address, and otherwise to 127.0.0.1. Impact: if opened to other hosts, weakens network isolation. Apply mode: rolling. */
   pagesAddress?: string;
-  /** Host port for the API of the first node, published only on the loopback address. The other nodes use the following ports. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
+  /** Host port for the API of the first node, published only on the loopback address. The other nodes use the following ports. Impact: if changed, locks out clients that connect to the old ports. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
   nodePort?: number;
   /** Subnet of the container network. If unset, Docker chooses one. Apply mode: migrate. */
   subnet?: string;
@@ -137,7 +137,7 @@ export interface TargetComposeArgs {
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. */
   stopTimeout?: string;
-  /** Keeps the nodes' volumes when the stack is destroyed. Default: true. Apply mode: hot. Must not be an Output on: compose. */
+  /** Keeps the nodes' volumes when the stack is destroyed. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. Must not be an Output on: compose. */
   keepData?: boolean;
   /** Maximum number of open files per node (ulimit nofile). Default: 16384. Range: 1024 to 1048576. Unit: files. Apply mode: rolling. */
   openFiles?: number;
@@ -147,9 +147,9 @@ export interface TargetComposeArgs {
 export interface TargetKubernetesArgs {
   /** Path of the kubeconfig file. Defaults to KUBECONFIG, then to ~/.kube/config. In a program, it may also be the text of the file, or an Output. Apply mode: hot. */
   kubeconfig?: string;
-  /** Name of the kubeconfig context. Defaults to the current context. Apply mode: migrate. */
+  /** Name of the kubeconfig context. Defaults to the current context. Impact: if changed, hides the data in the old volumes. Apply mode: migrate. */
   context?: string;
-  /** Namespace to deploy to. Defaults to the cluster name. Apply mode: migrate. Must not be an Output on: global. */
+  /** Namespace to deploy to. Defaults to the cluster name. Impact: if changed, hides the data in the old volumes. Apply mode: migrate. Must not be an Output on: global. */
   namespace?: string;
   /** Creates the namespace, with the restricted Pod Security Standard. If false, the namespace must exist. Default: true. Apply mode: hot. */
   createNamespace?: boolean;
@@ -163,11 +163,11 @@ export interface TargetKubernetesArgs {
   imagePullPolicy?: "IfNotPresent" | "Always" | "Never";
   /** Names of existing Secrets with credentials for image registries. Default: []. Apply mode: rolling. */
   imagePullSecrets?: string[];
-  /** Where Kubernetes runs, which selects the StorageClass and the kind of load balancer. `aws` is EKS with the AWS Load Balancer Controller, and `aws_auto_mode` is EKS Auto Mode. Defaults to the region's provider, and otherwise to `on_premises`. Apply mode: migrate. Must not be an Output on: kubernetes. */
+  /** Where Kubernetes runs, which selects the StorageClass and the kind of load balancer. `aws` is EKS with the AWS Load Balancer Controller, and `aws_auto_mode` is EKS Auto Mode. Defaults to the region's provider, and otherwise to `on_premises`. Impact: if changed, hides the data in the old volumes. Apply mode: migrate. Must not be an Output on: kubernetes. */
   cloud?: "aws" | "aws_auto_mode" | "gcp" | "azure" | "on_premises";
-  /** Whether the cloud's load balancer is reachable from the internet (`public`) or only from private networks (`private`). It requires `cloud`. Defaults to the region's exposure, and otherwise to `private`. Apply mode: rolling. */
+  /** Whether the cloud's load balancer is reachable from the internet (`public`) or only from private networks (`private`). It requires `cloud`. Defaults to the region's exposure, and otherwise to `private`. Impact: if changed, locks out clients that use the load balancer's old address; if set to `public`, weakens network isolation. Apply mode: rolling. */
   exposure?: "public" | "private";
-  /** StorageClass of the PersistentVolumeClaims (PVCs). Defaults to the class for `cloud`, and otherwise to the Kubernetes cluster's default class. Apply mode: migrate. */
+  /** StorageClass of the PersistentVolumeClaims (PVCs). Defaults to the class for `cloud`, and otherwise to the Kubernetes cluster's default class. Impact: if changed, hides the data in the old volumes. Apply mode: migrate. */
   storageClass?: string;
   /** DNS domain of the Kubernetes cluster, as used in the names of Services. Default: "cluster.local". Apply mode: rolling. */
   clusterDomain?: string;
@@ -175,9 +175,9 @@ export interface TargetKubernetesArgs {
   labels?: Record<string, string>;
   /** Annotations of the load balancer's Service, for example to configure a cloud load balancer. Default: {}. Apply mode: hot. */
   annotations?: Record<string, string>;
-  /** Number of load balancer pods behind the Service. If load_balancer.enabled is false, the Service routes directly to the nodes. Default: 2. Range: 1 to 10. Unit: pods. Apply mode: hot. */
+  /** Number of load balancer pods behind the Service. If load_balancer.enabled is false, the Service routes directly to the nodes. Impact: if lowered, weakens redundancy. Default: 2. Range: 1 to 10. Unit: pods. Apply mode: hot. */
   balancers?: number;
-  /** Node port of the Service if load_balancer.service_type is NodePort. If unset, Kubernetes assigns one. Range: 30000 to 32767. Apply mode: hot. */
+  /** Node port of the Service if load_balancer.service_type is NodePort. If unset, Kubernetes assigns one. Impact: if set or changed, locks out clients that connect to the old port. Range: 30000 to 32767. Apply mode: hot. */
   nodePort?: number;
   /** Existing Secrets and ConfigMaps to mount, for options that refer to files. Default: []. Apply mode: rolling. */
   mounts?: TargetKubernetesMountsItemArgs[];
@@ -186,7 +186,7 @@ export interface TargetKubernetesArgs {
   networkPolicies?: TargetKubernetesNetworkPoliciesArgs;
   ingress?: TargetKubernetesIngressArgs;
   monitoring?: TargetKubernetesMonitoringArgs;
-  /** Creates a cluster-scoped ValidatingAdmissionPolicy that rejects a ConfigMap whose options are out of range. Default: true. Apply mode: hot. */
+  /** Creates a cluster-scoped ValidatingAdmissionPolicy that rejects a ConfigMap whose options are out of range. Impact: if disabled, weakens the validation of manual changes. Default: true. Apply mode: hot. */
   admissionPolicy?: boolean;
   /** How long `pulumi up` waits for the whole cluster to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "5m". Range: 5s to 15m. Apply mode: hot. */
   startTimeout?: string;
@@ -194,7 +194,7 @@ export interface TargetKubernetesArgs {
   stopTimeout?: string;
   /** Applies resources.limits.cpu to members as well as gateways. A throttled member pauses for the rest of each 100 ms period, which can trigger a leader election. Default: false. Apply mode: rolling. */
   limitCpu?: boolean;
-  /** Keeps the nodes' PVCs, and therefore the namespace, when the stack is destroyed. Default: true. Apply mode: hot. */
+  /** Keeps the nodes' PVCs, and therefore the namespace, when the stack is destroyed. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. */
   keepData?: boolean;
 }
 
@@ -210,7 +210,7 @@ export interface TargetKubernetesMountsItemArgs {
 
 /** Controls which Kubernetes nodes the members and gateways are scheduled on. Other pods are not affected. */
 export interface TargetKubernetesSchedulingArgs {
-  /** Pod anti-affinity of the members. With `preferred`, two members may share a Kubernetes node if there are too few. Members are always spread across zones as far as possible. Default: "preferred". Apply mode: rolling. */
+  /** Pod anti-affinity of the members. With `preferred`, two members may share a Kubernetes node if there are too few. Members are always spread across zones as far as possible. Impact: if changed towards `preferred`, weakens redundancy. Default: "preferred". Apply mode: rolling. */
   spread?: "required" | "preferred";
   /** Labels that a Kubernetes node must have to run a member or a gateway. Default: {}. Apply mode: rolling. */
   nodeSelector?: Record<string, string>;
@@ -234,11 +234,11 @@ export interface TargetKubernetesSchedulingTolerationsItemArgs {
 
 /** The certificates for mTLS between nodes. */
 export interface TargetKubernetesCertificatesArgs {
-  /** Source of the certificates. `kit` uses quorumkit's own CA, whose key stays in the Pulumi state. `auto` uses cert-manager if it is installed and issuer is set, and otherwise `kit`. Default: "auto". Apply mode: rolling. */
+  /** Source of the certificates. `kit` uses quorumkit's own CA, whose key stays in the Pulumi state. `auto` uses cert-manager if it is installed and issuer is set, and otherwise `kit`. Impact: if changed, locks out clients that trust only the old CA. Default: "auto". Apply mode: rolling. */
   from?: "auto" | "kit" | "cert-manager";
-  /** Name of an existing cert-manager issuer. It must issue from its own CA and provide ca.crt. Apply mode: rolling. */
+  /** Name of an existing cert-manager issuer. It must issue from its own CA and provide ca.crt. Impact: if changed, locks out clients that trust only the old CA. Apply mode: rolling. */
   issuer?: string;
-  /** Kind of the cert-manager issuer. Default: "Issuer". Apply mode: rolling. */
+  /** Kind of the cert-manager issuer. Impact: if changed, locks out clients that trust only the old CA. Default: "Issuer". Apply mode: rolling. */
   issuerKind?: "Issuer" | "ClusterIssuer";
   /** Lifetime of the certificates that cert-manager issues. They are renewed when a third of it remains. Default: "2160h". Range: 1h to 87600h. Apply mode: hot. */
   duration?: string;
@@ -246,31 +246,31 @@ export interface TargetKubernetesCertificatesArgs {
 
 /** NetworkPolicies that deny all traffic that is not explicitly allowed. */
 export interface TargetKubernetesNetworkPoliciesArgs {
-  /** Creates the NetworkPolicies. They take effect only with a network plugin (CNI) that enforces them. Default: true. Apply mode: hot. */
+  /** Creates the NetworkPolicies. They take effect only with a network plugin (CNI) that enforces them. Impact: if enabled, locks out clients that the policies do not allow; if disabled, weakens network isolation. Default: true. Apply mode: hot. */
   enabled?: boolean;
-  /** Namespaces whose pods may reach the API. If both this and client_networks are empty, any client may. Default: []. Apply mode: hot. */
+  /** Namespaces whose pods may reach the API. If both this and client_networks are empty, any client may. Impact: if narrowed, locks out clients in other namespaces; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   clientNamespaces?: string[];
-  /** Networks outside Kubernetes that may reach the API through the load balancer's address. They are also the source ranges of a LoadBalancer Service. Default: []. Apply mode: hot. */
+  /** Networks outside Kubernetes that may reach the API through the load balancer's address. They are also the source ranges of a LoadBalancer Service. Impact: if narrowed, locks out clients in other networks; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   clientNetworks?: string[];
-  /** Namespaces whose pods may scrape metrics and query the bundled Prometheus. Default: ["monitoring"]. Apply mode: hot. */
+  /** Namespaces whose pods may scrape metrics and query the bundled Prometheus. Impact: if reduced, locks out monitoring in those namespaces; if extended, weakens network isolation. Default: ["monitoring"]. Apply mode: hot. */
   monitoringNamespaces?: string[];
-  /** External networks that the nodes and Alertmanager may connect to, for example for model servers and OIDC providers. Buckets and alert receivers are allowed automatically. Default: []. Apply mode: hot. */
+  /** External networks that the nodes and Alertmanager may connect to, for example for model servers and OIDC providers. Buckets and alert receivers are allowed automatically. Impact: if reduced, locks out clients that depend on a model server or OIDC provider there; if extended, weakens network isolation. Default: []. Apply mode: hot. */
   egressNetworks?: string[];
 }
 
 /** Exposes the API under a host name, in addition to or instead of a LoadBalancer Service. */
 export interface TargetKubernetesIngressArgs {
-  /** Object that exposes the API: none, an Ingress, or a Gateway API HTTPRoute. Default: "none". Apply mode: hot. */
+  /** Object that exposes the API: none, an Ingress, or a Gateway API HTTPRoute. Impact: if changed, locks out clients that use the old route. Default: "none". Apply mode: hot. */
   kind?: "none" | "ingress" | "http-route";
-  /** Host name of the Ingress or HTTPRoute. Required unless kind is `none`. Apply mode: hot. */
+  /** Host name of the Ingress or HTTPRoute. Required unless kind is `none`. Impact: if changed or removed, locks out clients that use the old host name. Apply mode: hot. */
   host?: string;
-  /** Name of the IngressClass. Defaults to the Kubernetes cluster's default class. Apply mode: hot. */
+  /** Name of the IngressClass. Defaults to the Kubernetes cluster's default class. Impact: if changed, locks out clients that use the old address. Apply mode: hot. */
   className?: string;
-  /** Name of an existing Secret with the TLS certificate for the host name. Apply mode: hot. */
+  /** Name of an existing Secret with the TLS certificate for the host name. Impact: if changed, locks out clients that expect the old certificate or plain HTTP; if removed, weakens TLS. Apply mode: hot. */
   tlsSecret?: string;
-  /** Name of the existing Gateway that the HTTPRoute attaches to. Apply mode: hot. */
+  /** Name of the existing Gateway that the HTTPRoute attaches to. Impact: if changed, locks out clients that use the old address. Apply mode: hot. */
   gateway?: string;
-  /** Namespace of the Gateway. Defaults to the cluster's namespace. Apply mode: hot. */
+  /** Namespace of the Gateway. Defaults to the cluster's namespace. Impact: if changed, locks out clients that use the old address. Apply mode: hot. */
   gatewayNamespace?: string;
   /** Annotations of the Ingress or HTTPRoute, for example to configure an ingress controller. Default: {}. Apply mode: hot. */
   annotations?: Record<string, string>;
@@ -286,7 +286,7 @@ export interface TargetKubernetesMonitoringArgs {
 
 /** Deploys a cluster to Linux hosts as systemd units, with the system's ssh client. */
 export interface TargetHostsArgs {
-  /** The hosts. Their roles determine members and gateways, and which supporting services are deployed. Default: []. Apply mode: rolling. */
+  /** The hosts. Their roles determine members and gateways, and which supporting services are deployed. Impact: if changed so that no member keeps its host, hides all data, because the new hosts start empty; if an entry is removed, weakens redundancy. Default: []. Apply mode: rolling. */
   list?: TargetHostsListItemArgs[];
   /** SSH port of the host. Default: 22. Range: 1 to 65535. Apply mode: hot. */
   sshPort?: number;
@@ -314,7 +314,7 @@ export interface TargetHostsArgs {
   startTimeout?: string;
   /** How long a node may take to shut down before it is killed. Default: "30s". Range: 1s to 10m. Apply mode: hot. */
   stopTimeout?: string;
-  /** Keeps the data directories when the stack is destroyed. Default: true. Apply mode: hot. */
+  /** Keeps the data directories when the stack is destroyed. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. */
   keepData?: boolean;
 }
 
@@ -322,9 +322,9 @@ export interface TargetHostsArgs {
 export interface TargetHostsListItemArgs {
   /** Name of the host in this cluster. The ID of its node is the cluster's name, a hyphen and this name. Apply mode: rolling. Must not be an Output on: hosts. */
   name: string;
-  /** IPv4 address or DNS name at which the other hosts reach this host. A new address replaces a dead host: its member starts empty and copies the data from the others. Apply mode: rolling. */
+  /** IPv4 address or DNS name at which the other hosts reach this host. A new address replaces a dead host: its member starts empty and copies the data from the others. Impact: if changed, weakens redundancy until the new host has copied the data. Apply mode: rolling. */
   address: string;
-  /** What the host runs: a member or a gateway, a load balancer, and monitoring (Prometheus, Alertmanager and Grafana). Default: ["member"]. Apply mode: rolling. Must not be an Output on: hosts. */
+  /** What the host runs: a member or a gateway, a load balancer, and monitoring (Prometheus, Alertmanager and Grafana). Impact: if reduced, weakens redundancy. Default: ["member"]. Apply mode: rolling. Must not be an Output on: hosts. */
   roles?: ("member" | "gateway" | "load-balancer" | "monitoring")[];
   /** Availability zone or other failure domain of the host. The failure planner uses it. Apply mode: rolling. */
   zone?: string;
@@ -350,9 +350,9 @@ export interface TargetHostsBinariesArgs {
 
 /** nftables rules that close the cluster's private ports to everyone else. */
 export interface TargetHostsFirewallArgs {
-  /** Installs the rules on every host. They have their own table, and do not affect other ports. Default: false. Apply mode: hot. Must not be an Output on: hosts. */
+  /** Installs the rules on every host. They have their own table, and do not affect other ports. Impact: if enabled, locks out other hosts from the private ports; if disabled, weakens network isolation. Default: false. Apply mode: hot. Must not be an Output on: hosts. */
   enabled?: boolean;
-  /** Networks that may reach the private ports in addition to the hosts, such as that of your Prometheus. Default: []. Apply mode: hot. */
+  /** Networks that may reach the private ports in addition to the hosts, such as that of your Prometheus. Impact: if reduced, locks out those networks from the private ports; if extended, weakens network isolation. Default: []. Apply mode: hot. */
   allow?: string[];
 }
 
@@ -370,20 +370,20 @@ export interface PlacementArgs {
 
 /** The listeners and request limits of the node's HTTP API. */
 export interface ApiArgs {
-  /** IP address or host name that the API binds to. Use 0.0.0.0 for all interfaces. Default: "127.0.0.1". Apply mode: rolling. */
+  /** IP address or host name that the API binds to. Use 0.0.0.0 for all interfaces. Impact: if changed, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
   host?: Input<string>;
-  /** Port of the HTTP API. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
+  /** Port of the HTTP API. Impact: if changed, locks out clients that connect to the old port. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
   port?: Input<number>;
   tls?: Input<ApiTlsArgs>;
-  /** Port of the HTTPS API. Defaults to 8443 if TLS is enabled, and must not be set otherwise. Range: 1 to 65535. Apply mode: rolling. */
+  /** Port of the HTTPS API. Defaults to 8443 if TLS is enabled, and must not be set otherwise. Impact: if changed, locks out clients that connect to the old port. Range: 1 to 65535. Apply mode: rolling. */
   tlsPort?: Input<number>;
-  /** Behavior of api.port if TLS is enabled: `redirect` sends clients to api.tls_port, `serve` keeps serving plain HTTP, and `off` closes the port. Default: "redirect". Apply mode: rolling. */
+  /** Behavior of api.port if TLS is enabled: `redirect` sends clients to api.tls_port, `serve` keeps serving plain HTTP, and `off` closes the port. Impact: if changed towards `off`, locks out clients that use plain HTTP; if set to `serve`, weakens TLS. Default: "redirect". Apply mode: rolling. */
   plainHttp?: Input<"redirect" | "serve" | "off">;
-  /** Additional names to accept in the Host header while security.auth is disabled, for example the name that a local reverse proxy forwards. Loopback names, api.host and node.address are always accepted. If the list is empty, a node that listens on a non-loopback address accepts any name. Default: []. Apply mode: hot. */
+  /** Additional names to accept in the Host header while security.auth is disabled, for example the name that a local reverse proxy forwards. Loopback names, api.host and node.address are always accepted. If the list is empty, a node that listens on a non-loopback address accepts any name. Impact: if narrowed, locks out clients that use other host names. Default: []. Apply mode: hot. */
   allowedHosts?: Input<Input<string>[]>;
-  /** Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted. Default: []. Apply mode: hot. */
+  /** Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted. Impact: if reduced, locks out clients behind those proxies, if their address is checked; if extended, weakens the checks of client addresses. Default: []. Apply mode: hot. */
   trustedProxies?: Input<Input<string>[]>;
-  /** Maximum size of a request body. Streamed uploads of artifacts and models have separate limits. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: rolling. */
+  /** Maximum size of a request body. Streamed uploads of artifacts and models have separate limits. Impact: if lowered, locks out clients that send larger requests. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: rolling. */
   bodyLimit?: Input<string>;
   /** Timeout for receiving a request and responding to it. It does not apply to event streams. Default: "60s". Range: 1s to 1h. Apply mode: rolling. */
   requestTimeout?: Input<string>;
@@ -399,17 +399,17 @@ export interface ApiArgs {
 
 /** HTTPS on api.tls_port. */
 export interface ApiTlsArgs {
-  /** Enables HTTPS on api.tls_port. In a cluster spec, it defaults to true if other hosts can reach the API and the cluster has no load balancer or Ingress. If no certificate is set, quorumkit issues one. Default: false. Apply mode: rolling. */
+  /** Enables HTTPS on api.tls_port. In a cluster spec, it defaults to true if other hosts can reach the API and the cluster has no load balancer or Ingress. If no certificate is set, quorumkit issues one. Impact: if enabled, locks out clients that use plain HTTP; if disabled, locks out clients that use HTTPS; if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
   enabled?: Input<boolean>;
-  /** Path of the PEM certificate, including any intermediate certificates. Apply mode: rolling. */
+  /** Path of the PEM certificate, including any intermediate certificates. Impact: if changed, locks out clients that do not trust the new certificate. Apply mode: rolling. */
   certFile?: Input<string>;
   /** Path of the certificate's PEM private key. Apply mode: rolling. */
   keyFile?: Input<string>;
-  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. */
+  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Impact: if changed, locks out clients whose certificate only the old CA has signed. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Default: false. Apply mode: rolling. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Impact: if enabled, locks out clients without a certificate; if disabled, weakens the authentication of peers. Default: false. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.3`, locks out clients that support only TLS 1.2; if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -423,7 +423,7 @@ export interface P2pArgs {
   announceAddrs?: Input<Input<string>[]>;
   /** Multiaddrs of the peers to dial first. Leave it empty on a single node and on the first node of a cluster. Default: []. Apply mode: rolling. */
   bootstrapPeers?: Input<Input<string>[]>;
-  /** Peer IDs that may connect in addition to the cluster's nodes. All other peers are rejected. Default: []. Apply mode: hot. */
+  /** Peer IDs that may connect in addition to the cluster's nodes. All other peers are rejected. Impact: if reduced, locks out those peers; if extended, weakens the authentication of peers. Default: []. Apply mode: hot. */
   allowedPeers?: Input<Input<string>[]>;
   /** Path of the private key from which the peer ID is derived. Defaults to `p2p.key` in the data directory. Apply mode: restart. */
   identityFile?: Input<string>;
@@ -455,7 +455,7 @@ export interface P2pDiscoveryDhtArgs {
 
 /** Mutual TLS (mTLS) for a managed etcd and for requests between nodes. Members are each other's clients, so a certificate must allow both serverAuth and clientAuth, and must cover the source address of the node's connections. Use a CA that is dedicated to this cluster, because any certificate that it signs grants access to etcd. libp2p traffic is always encrypted, with Noise. */
 export interface P2pTlsArgs {
-  /** Enables TLS. Default: false. Apply mode: rolling. Must not be an Output on: kubernetes. */
+  /** Enables TLS. Impact: if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. Must not be an Output on: kubernetes. */
   enabled?: Input<boolean>;
   /** Path of the PEM certificate, including any intermediate certificates. Apply mode: rolling. */
   certFile?: Input<string>;
@@ -463,19 +463,19 @@ export interface P2pTlsArgs {
   keyFile?: Input<string>;
   /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Default: true. Apply mode: rolling. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Impact: if disabled, weakens the authentication of peers. Default: true. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
 /** The store that holds the cluster's state (SQLite or etcd), and its Raft settings. */
 export interface ConsensusArgs {
-  /** Store for the cluster's state: `embedded` (SQLite) or `etcd`. Defaults to `embedded` for a single node and to `etcd` otherwise. Apply mode: migrate. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Store for the cluster's state: `embedded` (SQLite) or `etcd`. Defaults to `embedded` for a single node and to `etcd` otherwise. Impact: if changed, hides the data in the old store. Apply mode: migrate. Must not be an Output on: compose, kubernetes, hosts. */
   engine?: Input<"embedded" | "etcd">;
-  /** Whether the node starts and supervises its own etcd (`managed`) or connects to consensus.endpoints (`external`). Default: "managed". Apply mode: migrate. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Whether the node starts and supervises its own etcd (`managed`) or connects to consensus.endpoints (`external`). Impact: if changed, hides the data in the old store. Default: "managed". Apply mode: migrate. Must not be an Output on: compose, kubernetes, hosts. */
   mode?: Input<"managed" | "external">;
-  /** Client URLs of an external etcd. Default: []. Apply mode: rolling. */
+  /** Client URLs of an external etcd. Impact: if replaced entirely, hides the data in the old etcd if the new one is a different cluster. Default: []. Apply mode: rolling. */
   endpoints?: Input<Input<string>[]>;
   /** Path of the etcd 3.6 executable for a managed etcd. Defaults to QUORUMKIT_ETCD, then to `etcd` on the PATH. `pulumi up` provides it if neither exists. Apply mode: rolling. */
   binary?: Input<string>;
@@ -502,13 +502,13 @@ export interface ConsensusArgs {
   requestTimeout?: Input<string>;
   /** Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it. Default: "64Mi". Range: 0B to 8Gi. Apply mode: rolling. */
   cacheSize?: Input<string>;
-  /** Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead. Default: "2Gi". Range: 64Mi to 10Gi. Apply mode: rolling. */
+  /** Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead. Impact: if lowered, locks out writers once the store reaches the quota. Default: "2Gi". Range: 64Mi to 10Gi. Apply mode: rolling. */
   quota?: Input<string>;
 }
 
 /** Certificates for connecting to an external etcd. A managed etcd uses p2p.tls instead. */
 export interface ConsensusTlsArgs {
-  /** Enables TLS. Default: false. Apply mode: rolling. */
+  /** Enables TLS. Impact: if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
   enabled?: Input<boolean>;
   /** Path of the PEM certificate, including any intermediate certificates. Apply mode: rolling. */
   certFile?: Input<string>;
@@ -516,15 +516,15 @@ export interface ConsensusTlsArgs {
   keyFile?: Input<string>;
   /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Verifies that etcd's certificate is signed by a CA in ca_file and is valid for the endpoint's host. Disable it only for tests. Default: true. Apply mode: rolling. */
+  /** Verifies that etcd's certificate is signed by a CA in ca_file and is valid for the endpoint's host. Disable it only for tests. Impact: if disabled, weakens the authentication of peers. Default: true. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
 /** Retries, circuit breakers, predictive detection, self-healing and redundancy. */
 export interface FaultToleranceArgs {
-  /** Enables fault tolerance. If false, all features in this section are disabled. Default: true. Apply mode: hot. */
+  /** Enables fault tolerance. If false, all features in this section are disabled. Impact: if disabled, weakens fault tolerance. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Maximum number of retries of a failed foreground operation, such as a client request. It also limits consecutive healing attempts. Default: 3. Range: 1 to 10. Unit: attempts. Apply mode: hot. */
   retryAttempts?: Input<number>;
@@ -542,7 +542,7 @@ export interface FaultToleranceArgs {
   maxRetries?: Input<number>;
   /** Base delay of the exponential backoff between retries of a background operation. Default: "2s". Range: 100ms to 60s. Apply mode: hot. */
   retryBackoff?: Input<string>;
-  /** Desired number of replicas of critical data. Default: 2. Range: 1 to 5. Unit: copies. Apply mode: hot. */
+  /** Desired number of replicas of critical data. Impact: if lowered, weakens redundancy. Default: 2. Range: 1 to 5. Unit: copies. Apply mode: hot. */
   replicationFactor?: Input<number>;
   predictiveDetection?: Input<FaultTolerancePredictiveDetectionArgs>;
   selfHealing?: Input<FaultToleranceSelfHealingArgs>;
@@ -573,7 +573,7 @@ export interface FaultTolerancePredictiveDetectionArgs {
 
 /** Repairs detected problems automatically, within safety limits. */
 export interface FaultToleranceSelfHealingArgs {
-  /** Enables self-healing. Default: true. Apply mode: hot. */
+  /** Enables self-healing. Impact: if disabled, weakens self-healing. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Health score below which self-healing starts. Default: 0.7. Range: 0.0 to 1.0. Apply mode: hot. */
   healingThreshold?: Input<number>;
@@ -583,7 +583,7 @@ export interface FaultToleranceSelfHealingArgs {
   monitoringInterval?: Input<string>;
   /** How often self-healing reviews the results of its past actions. Default: "5m". Range: 1m to 1h. Apply mode: hot. */
   learningInterval?: Input<string>;
-  /** Allows self-healing to restart a failing service, such as etcd or the libp2p host. Default: true. Apply mode: hot. */
+  /** Allows self-healing to restart a failing service, such as etcd or the libp2p host. Impact: if disabled, weakens fault tolerance. Default: true. Apply mode: hot. */
   serviceRestart?: Input<boolean>;
   /** Allows self-healing to free resources: reclaim disk space, compact, defragment and collect garbage. Default: true. Apply mode: hot. */
   resourceReallocation?: Input<boolean>;
@@ -595,7 +595,7 @@ export interface FaultToleranceSelfHealingArgs {
   enablePredictive?: Input<boolean>;
   /** Lets self-healing act before a threshold is reached. Default: true. Apply mode: hot. */
   enableProactive?: Input<boolean>;
-  /** Allows self-healing to fail over to a different leader. Default: true. Apply mode: hot. */
+  /** Allows self-healing to fail over to a different leader. Impact: if disabled, weakens fault tolerance. Default: true. Apply mode: hot. */
   enableFailover?: Input<boolean>;
   /** Allows self-healing to recommend more gateways, through the metric fault_tolerance_wanted_gateways. Default: true. Apply mode: hot. */
   enableScaling?: Input<boolean>;
@@ -603,11 +603,11 @@ export interface FaultToleranceSelfHealingArgs {
 
 /** The number of replicas of critical components, such as the state and models. */
 export interface FaultToleranceRedundancyArgs {
-  /** Enables redundancy management. Default: true. Apply mode: hot. */
+  /** Enables redundancy management. Impact: if disabled, weakens redundancy. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Default number of replicas of a critical component. Default: 2. Range: 1 to 10. Unit: copies. Apply mode: hot. */
+  /** Default number of replicas of a critical component. Impact: if lowered, weakens redundancy. Default: 2. Range: 1 to 10. Unit: copies. Apply mode: hot. */
   defaultFactor?: Input<number>;
-  /** Maximum number of replicas of a critical component. Default: 5. Range: 1 to 20. Unit: copies. Apply mode: hot. */
+  /** Maximum number of replicas of a critical component. Impact: if lowered, weakens redundancy. Default: 5. Range: 1 to 20. Unit: copies. Apply mode: hot. */
   maxFactor?: Input<number>;
   /** How often replicas are counted and repaired. Default: "5m". Range: 1m to 1h. Apply mode: hot. */
   updateInterval?: Input<string>;
@@ -631,13 +631,13 @@ export interface FaultToleranceConfigAdaptationArgs {
 
 /** A node's data directories, size limits and retention. */
 export interface StorageArgs {
-  /** Directory for the node's data. Only one node can use it at a time. Default: "/var/lib/quorumkit". Apply mode: migrate. */
+  /** Directory for the node's data. Only one node can use it at a time. Impact: if changed, hides the data in the old directory. Default: "/var/lib/quorumkit". Apply mode: migrate. */
   dataDir?: Input<string>;
-  /** Directory for etcd's write-ahead log (WAL), to put it on a dedicated disk. By default, the WAL is in the data directory. Apply mode: migrate. */
+  /** Directory for etcd's write-ahead log (WAL), to put it on a dedicated disk. By default, the WAL is in the data directory. Impact: if changed, hides the data in the old directory. Apply mode: migrate. */
   walDir?: Input<string>;
   /** Directory for temporary files: heap snapshots, and the copy of the database that recover checks. Nodes can share it. If it is read-only, too small or controlled by another user, a node uses tmp in its data directory. Default: "/tmp/quorumkit". Apply mode: rolling. */
   tempDir?: Input<string>;
-  /** Maximum size of a node's database, excluding its write-ahead log. At the limit, the node first compacts history and then rejects writes that add data. On etcd, the smaller of this value and consensus.quota applies, and a change takes effect when a member next starts. It also limits the size of an uploaded model blob. Default: "50GB". Range: 100MB to 1000TB. Apply mode: hot. */
+  /** Maximum size of a node's database, excluding its write-ahead log. At the limit, the node first compacts history and then rejects writes that add data. On etcd, the smaller of this value and consensus.quota applies, and a change takes effect when a member next starts. It also limits the size of an uploaded model blob. Impact: if lowered, locks out writers once the store reaches the limit. Default: "50GB". Range: 100MB to 1000TB. Apply mode: hot. */
   maxSize?: Input<string>;
   /** How often a node deletes its temporary files that are older than retention_period. Default: "1h". Range: 1m to 7d. Apply mode: hot. */
   cleanupInterval?: Input<string>;
@@ -685,19 +685,19 @@ export interface ReplicationCrossRegionArgs {
 
 /** Authentication, RBAC, audit logging and TLS policy. */
 export interface SecurityArgs {
-  /** Bearer token with all permissions. If no credential is configured at all, admin paths are closed. Apply mode: hot. Secret. */
+  /** Bearer token with all permissions. If no credential is configured at all, admin paths are closed. Impact: if changed or removed, locks out clients that use the old admin token. Apply mode: hot. Secret. */
   adminToken?: Input<string>;
-  /** Path of a file that contains only the admin token. Apply mode: hot. */
+  /** Path of a file that contains only the admin token. Impact: if changed or removed, locks out clients that use the old admin token. Apply mode: hot. */
   adminTokenFile?: Input<string>;
-  /** Allows unauthenticated access to admin paths from the node's own host, if the API listens only on a loopback address. Defaults to true only if no credential is configured. Apply mode: hot. */
+  /** Allows unauthenticated access to admin paths from the node's own host, if the API listens only on a loopback address. Defaults to true only if no credential is configured. Impact: if disabled, locks out local administrators without a credential; if enabled, weakens authentication. Apply mode: hot. */
   localAdmin?: Input<boolean>;
-  /** API keys that clients can authenticate with. Default: []. Apply mode: hot. */
+  /** API keys that clients can authenticate with. Impact: if an entry is removed, locks out the affected clients. Default: []. Apply mode: hot. */
   apiKeys?: Input<Input<SecurityApiKeysItemArgs>[]>;
-  /** Path of a YAML file with additional API keys, in the same format as api_keys. It is read again on each reload. Apply mode: hot. */
+  /** Path of a YAML file with additional API keys, in the same format as api_keys. It is read again on each reload. Impact: if changed or removed, locks out clients whose keys are only in the old file. Apply mode: hot. */
   apiKeysFile?: Input<string>;
-  /** Users who log in with a password to get a token. This requires a JWT provider with a secret. Default: []. Apply mode: hot. */
+  /** Users who log in with a password to get a token. This requires a JWT provider with a secret. Impact: if an entry is removed, locks out the affected clients. Default: []. Apply mode: hot. */
   users?: Input<Input<SecurityUsersItemArgs>[]>;
-  /** Networks that may reach the API, for firewalls and network policies. If empty, all networks may. Default: []. Apply mode: hot. */
+  /** Networks that may reach the API, for firewalls and network policies. If empty, all networks may. Impact: if narrowed, locks out clients in other networks; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   clientNetworks?: Input<Input<string>[]>;
   addressRateLimit?: Input<SecurityAddressRateLimitArgs>;
   auth?: Input<SecurityAuthArgs>;
@@ -708,30 +708,30 @@ export interface SecurityArgs {
 
 /** An API key for an application, with its permissions and limits. */
 export interface SecurityApiKeysItemArgs {
-  /** The API key in plain text. If neither key nor key_hash is set, pulumi up generates a key and returns it in the secret output apiKeys. A node's own config file requires one of them. Apply mode: hot. Secret. */
+  /** The API key in plain text. If neither key nor key_hash is set, pulumi up generates a key and returns it in the secret output apiKeys. A node's own config file requires one of them. Impact: if changed or removed, locks out clients that use the old key. Apply mode: hot. Secret. */
   key?: Input<string>;
-  /** SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash. Apply mode: hot. Secret. */
+  /** SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash. Impact: if changed or removed, locks out clients that use the old key. Apply mode: hot. Secret. */
   keyHash?: Input<string>;
-  /** Name that identifies the API key in logs and limits. Apply mode: hot. */
+  /** Name that identifies the API key in logs and limits. Impact: if changed, locks out SQS clients that use the name as their access key ID. Apply mode: hot. */
   name: Input<string>;
-  /** Roles and permissions of the API key. Apply mode: hot. */
+  /** Roles and permissions of the API key. Impact: if reduced, locks out clients that need those permissions. Apply mode: hot. */
   permissions: Input<Input<string>[]>;
   rateLimits?: Input<SecurityApiKeysRateLimitsItemArgs>;
   quotas?: Input<SecurityApiKeysQuotasItemArgs>;
   inference?: Input<SecurityApiKeysInferenceItemArgs>;
-  /** Task types that the API key may submit, claim, read and change. If empty, all types are allowed. Default: []. Apply mode: hot. */
+  /** Task types that the API key may submit, claim, read and change. If empty, all types are allowed. Impact: if narrowed, locks out clients that use other task types. Default: []. Apply mode: hot. */
   taskTypes?: Input<Input<string>[]>;
-  /** Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter. Default: []. Apply mode: hot. */
+  /** Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter. Impact: if narrowed, locks out clients that use other prefixes. Default: []. Apply mode: hot. */
   keyValuePrefixes?: Input<Input<string>[]>;
-  /** Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed. Default: []. Apply mode: hot. */
+  /** Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed. Impact: if narrowed, locks out clients that use other repositories. Default: []. Apply mode: hot. */
   repositories?: Input<Input<string>[]>;
-  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Apply mode: hot. */
+  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Impact: if narrowed, locks out clients that use other collections. Apply mode: hot. */
   collections?: Input<Input<string>[]>;
-  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Apply mode: hot. */
+  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Impact: if set or changed, locks out clients that use other documents. Apply mode: hot. */
   filter?: Input<Record<string, unknown>>;
-  /** Networks from which the API key may be used. If empty, all networks are allowed. Default: []. Apply mode: hot. */
+  /** Networks from which the API key may be used. If empty, all networks are allowed. Impact: if narrowed, locks out clients in other networks; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   ipAllowlist?: Input<Input<string>[]>;
-  /** Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires. Apply mode: hot. */
+  /** Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires. Impact: if set or moved to an earlier time, locks out its clients from that time on. Apply mode: hot. */
   expiresAt?: Input<string>;
 }
 
@@ -745,17 +745,17 @@ export interface SecurityApiKeysRateLimitsItemArgs {
 
 /** Daily quotas (UTC) for this API key, across the whole cluster. */
 export interface SecurityApiKeysQuotasItemArgs {
-  /** Maximum number of documents and key-value entries that the API key may write per day. If unset, there is no limit. Range: 0 to . Unit: documents per day. Apply mode: hot. */
+  /** Maximum number of documents and key-value entries that the API key may write per day. If unset, there is no limit. Impact: if lowered, locks out its clients once they reach the quota. Range: 0 to . Unit: documents per day. Apply mode: hot. */
   documentsPerDay?: Input<number>;
-  /** Maximum number of searches per day for the API key. If unset, there is no limit. Range: 0 to . Unit: searches per day. Apply mode: hot. */
+  /** Maximum number of searches per day for the API key. If unset, there is no limit. Impact: if lowered, locks out its clients once they reach the quota. Range: 0 to . Unit: searches per day. Apply mode: hot. */
   searchesPerDay?: Input<number>;
-  /** Maximum number of model input and output tokens per day for the API key (system ollamamax). The request that exhausts the quota still completes. If unset, there is no limit. Range: 0 to . Unit: tokens per day. Apply mode: hot. */
+  /** Maximum number of model input and output tokens per day for the API key (system ollamamax). The request that exhausts the quota still completes. If unset, there is no limit. Impact: if lowered, locks out its clients once they reach the quota. Range: 0 to . Unit: tokens per day. Apply mode: hot. */
   tokensPerDay?: Input<number>;
 }
 
 /** Model access and priority of this API key (system ollamamax). */
 export interface SecurityApiKeysInferenceItemArgs {
-  /** Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed. Default: []. Apply mode: hot. */
+  /** Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed. Impact: if narrowed, locks out clients that use other models. Default: []. Apply mode: hot. */
   models?: Input<Input<string>[]>;
   /** Highest queue priority for requests with this API key. A request can choose a lower one with the X-Priority header. Default: "normal". Apply mode: hot. */
   priority?: Input<"high" | "normal" | "low">;
@@ -765,9 +765,9 @@ export interface SecurityApiKeysInferenceItemArgs {
 export interface SecurityUsersItemArgs {
   /** Login name of the user. Apply mode: hot. */
   username: Input<string>;
-  /** Hash of the user's password (bcrypt or scrypt). Generate it with `quorumkit hash-password`. Apply mode: hot. Secret. */
+  /** Hash of the user's password (bcrypt or scrypt). Generate it with `quorumkit hash-password`. Impact: if changed, locks out clients that use the old password. Apply mode: hot. Secret. */
   passwordHash: Input<string>;
-  /** Roles of the user. A user without roles has no permissions. Default: []. Apply mode: hot. */
+  /** Roles of the user. A user without roles has no permissions. Impact: if reduced, locks out clients that need those roles. Default: []. Apply mode: hot. */
   roles?: Input<Input<string>[]>;
 }
 
@@ -781,26 +781,26 @@ export interface SecurityAddressRateLimitArgs {
 
 /** How API clients authenticate. Admin paths require a credential even if authentication is disabled. */
 export interface SecurityAuthArgs {
-  /** Requires a credential for every API request except health and readiness checks. In a cluster spec, it defaults to true if other hosts can reach the cluster. Default: false. Apply mode: hot. */
+  /** Requires a credential for every API request except health and readiness checks. In a cluster spec, it defaults to true if other hosts can reach the cluster. Impact: if enabled, locks out clients without a credential; if disabled, weakens authentication. Default: false. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Authentication providers, tried in this order. API keys are accepted even if no provider is listed for them. Default: []. Apply mode: hot. */
+  /** Authentication providers, tried in this order. API keys are accepted even if no provider is listed for them. Impact: if an entry is removed, locks out the affected clients. Default: []. Apply mode: hot. */
   providers?: Input<Input<{ type: "jwt"; secret?: Input<string>; algorithm?: Input<"HS256" | "RS256">; publicKeyFile?: Input<string>; jwksUrl?: Input<string>; tokenLifetime?: Input<string>; issuer?: Input<string>; audience?: Input<string>; rolesClaim?: Input<string> } | { type: "oauth2"; clientId: Input<string>; clientSecret?: Input<string>; providerUrl: Input<string>; rolesClaim?: Input<string> } | { type: "api_key"; header?: Input<string> }>[]>;
   revokedTokens?: Input<SecurityAuthRevokedTokensArgs>;
 }
 
 /** Tokens that are rejected before they expire, regardless of their issuer. This does not apply to API keys or the admin token. */
 export interface SecurityAuthRevokedTokensArgs {
-  /** Subjects (`sub` claim) whose tokens are rejected, including tokens that are issued later. Default: []. Apply mode: hot. */
+  /** Subjects (`sub` claim) whose tokens are rejected, including tokens that are issued later. Impact: if extended, locks out clients with those tokens; if reduced, weakens authentication. Default: []. Apply mode: hot. */
   subjects?: Input<Input<string>[]>;
-  /** IDs (`jti` claim) of individual tokens that are rejected. Default: []. Apply mode: hot. */
+  /** IDs (`jti` claim) of individual tokens that are rejected. Impact: if extended, locks out clients with those tokens; if reduced, weakens authentication. Default: []. Apply mode: hot. */
   ids?: Input<Input<string>[]>;
 }
 
 /** Role-based access control (RBAC) for authenticated clients. */
 export interface SecurityRbacArgs {
-  /** Enforces role-based access control (RBAC). If false, every authenticated client has all permissions. Default: true. Apply mode: hot. */
+  /** Enforces role-based access control (RBAC). If false, every authenticated client has all permissions. Impact: if enabled, locks out clients that lack a permission; if disabled, weakens authorization. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Role definitions. Setting this list replaces all default roles. Default: [{"name":"admin","permissions":["*"]},{"name":"operator","permissions":["read","inference"]},{"name":"readonly","permissions":["read"]},{"name":"worker","permissions":["tasks:work"]},{"name":"submitter","permissions":["tasks:submit","tasks:read"]}]. Apply mode: hot. */
+  /** Role definitions. Setting this list replaces all default roles. Impact: if an entry is removed, locks out the affected clients. Default: [{"name":"admin","permissions":["*"]},{"name":"operator","permissions":["read","inference"]},{"name":"readonly","permissions":["read"]},{"name":"worker","permissions":["tasks:work"]},{"name":"submitter","permissions":["tasks:submit","tasks:read"]}]. Apply mode: hot. */
   roles?: Input<Input<SecurityRbacRolesItemArgs>[]>;
 }
 
@@ -808,25 +808,25 @@ export interface SecurityRbacArgs {
 export interface SecurityRbacRolesItemArgs {
   /** Name of the role. Apply mode: hot. */
   name: Input<string>;
-  /** Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks. Apply mode: hot. */
+  /** Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks. Impact: if reduced, locks out clients that need those permissions. Apply mode: hot. */
   permissions: Input<Input<string>[]>;
 }
 
 /** Logs one JSON line for every request that changes something or is rejected. Of similar requests, the first 10 per minute are logged (100 for administrators), and one more line counts the rest. */
 export interface SecurityAuditArgs {
-  /** Writes the audit log. Default: true. Apply mode: hot. */
+  /** Writes the audit log. Impact: if disabled, weakens auditing. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Path of the audit log file. If unset, the entries go to the node's log, marked as audit entries. Apply mode: rolling. */
   file?: Input<string>;
-  /** Also audits read-only requests to admin paths. Default: false. Apply mode: hot. */
+  /** Also audits read-only requests to admin paths. Impact: if disabled, weakens auditing. Default: false. Apply mode: hot. */
   reads?: Input<boolean>;
 }
 
 /** Settings for all TLS listeners of the cluster. Certificates and protocol versions are configured on each listener. */
 export interface SecurityTlsArgs {
-  /** Cipher suites, in order of preference. Names that start with TLS_ apply to TLS 1.3, and the others to TLS 1.2. If empty, nodes use the defaults of Node.js, and the load balancer allows only ECDHE with AES-GCM or ChaCha20 for TLS 1.2. Default: []. Apply mode: rolling. */
+  /** Cipher suites, in order of preference. Names that start with TLS_ apply to TLS 1.3, and the others to TLS 1.2. If empty, nodes use the defaults of Node.js, and the load balancer allows only ECDHE with AES-GCM or ChaCha20 for TLS 1.2. Impact: if narrowed, locks out clients that support only other ciphers; if widened, weakens TLS. Default: []. Apply mode: rolling. */
   ciphers?: Input<Input<string>[]>;
-  /** Host names and IP addresses that clients use to reach the cluster. They become subject alternative names (SANs) of the certificate that quorumkit issues. localhost and the published address are always included. Default: []. Apply mode: hot. */
+  /** Host names and IP addresses that clients use to reach the cluster. They become subject alternative names (SANs) of the certificate that quorumkit issues. localhost and the published address are always included. Impact: if reduced, locks out TLS clients that use those names. Default: []. Apply mode: hot. */
   names?: Input<Input<string>[]>;
   /** Prefers the server's cipher order to the client's. Default: false. Apply mode: rolling. */
   preferServerCiphers?: Input<boolean>;
@@ -863,21 +863,21 @@ export interface NetworkConnectionPoolArgs {
 
 /** Metrics, logs, traces and alerts. */
 export interface MonitoringArgs {
-  /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Impact: if disabled, weakens alerting. Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
-  /** Address that the metrics endpoint binds to. Defaults to api.host. Metrics are unauthenticated, so on single-node and local-cluster it defaults to 127.0.0.1 if other hosts can reach the API. Apply mode: rolling. */
+  /** Address that the metrics endpoint binds to. Defaults to api.host. Metrics are unauthenticated, so on single-node and local-cluster it defaults to 127.0.0.1 if other hosts can reach the API. Impact: if opened to other hosts, weakens network isolation. Apply mode: rolling. */
   metricsHost?: Input<string>;
   /** Port of the metrics endpoint, /metrics. Default: 9090. Range: 1 to 65535. Apply mode: rolling. */
   metricsPort?: Input<number>;
-  /** Serves metrics over HTTPS, with the certificate and protocol versions of api.tls. Default: false. Apply mode: rolling. */
+  /** Serves metrics over HTTPS, with the certificate and protocol versions of api.tls. Impact: if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
   tls?: Input<boolean>;
   /** Minimum severity of log messages. Default: "info". Apply mode: hot. */
   logLevel?: Input<"debug" | "info" | "warn" | "error">;
   /** Path of a file to write logs to, in addition to standard output. Apply mode: rolling. */
   logFile?: Input<string>;
-  /** Size at which log_file is rotated. Default: "10Mi". Range: 64Ki to 10Gi. Apply mode: rolling. */
+  /** Size at which log_file is rotated. Impact: if lowered, deletes the oldest log entries sooner. Default: "10Mi". Range: 64Ki to 10Gi. Apply mode: rolling. */
   logMaxSize?: Input<string>;
-  /** Number of rotated log files to keep. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. */
+  /** Number of rotated log files to keep. Impact: if lowered, deletes the oldest log files. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. */
   logBackupCount?: Input<number>;
   /** Logs the Raft events of the node's managed etcd at level info: campaigns, votes, leader changes and membership changes. A single node with the embedded engine has none. Default: false. Apply mode: rolling. */
   logRaftEvents?: Input<boolean>;
@@ -886,9 +886,9 @@ export interface MonitoringArgs {
   tracing?: Input<MonitoringTracingArgs>;
   /** How often Prometheus scrapes the metrics. Default: "15s". Range: 1s to 10m. Apply mode: hot. */
   scrapeInterval?: Input<string>;
-  /** How long Prometheus retains metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. */
+  /** How long Prometheus retains metrics. Impact: if lowered, deletes older metrics. Default: "30d". Range: 1h to 3650d. Apply mode: hot. */
   metricsRetention?: Input<string>;
-  /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Loads the alert rules and runs Alertmanager on targets that have a Prometheus. Impact: if disabled, weakens alerting. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   alertingEnabled?: Input<boolean>;
 }
 
@@ -910,47 +910,47 @@ export interface MonitoringTracingArgs {
 
 /** Scheduled full and incremental backups of all data, stored outside the node. */
 export interface BackupArgs {
-  /** Enables scheduled backups. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Enables scheduled backups. Impact: if disabled, weakens recovery, because no backups are taken. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
-  /** Cron schedule for full backups, in UTC. Default: "0 2 * * *". Apply mode: hot. */
+  /** Cron schedule for full backups, in UTC. Impact: if changed to a different frequency, weakens backups if they run less often. Default: "0 2 * * *". Apply mode: hot. */
   schedule?: Input<string>;
-  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Default: "30d". Range: 1d to 3650d. Apply mode: hot. */
+  /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Impact: if lowered, deletes older backups. Default: "30d". Range: 1d to 3650d. Apply mode: hot. */
   retention?: Input<string>;
   keep?: Input<BackupKeepArgs>;
   delta?: Input<BackupDeltaArgs>;
   drill?: Input<BackupDrillArgs>;
   storage?: Input<BackupStorageArgs>;
-  /** Additional locations, each of which receives a copy of every backup in backup.storage. A copy that is unavailable catches up later. Apply mode: hot. */
+  /** Additional locations, each of which receives a copy of every backup in backup.storage. A copy that is unavailable catches up later. Impact: if an entry is removed, weakens the redundancy of backups. Apply mode: hot. */
   copies?: Input<Input<BackupCopiesItemArgs>[]>;
 }
 
 /** Which full backups to keep, among those newer than backup.retention. One backup can count as the daily, weekly and monthly backup at once. Periods are in UTC, and weeks start on Monday. */
 export interface BackupKeepArgs {
-  /** Number of newest full backups to keep regardless of their age. Defaults to 3. Range: 1 to 1000. Unit: backups. Apply mode: hot. */
+  /** Number of newest full backups to keep regardless of their age. Defaults to 3. Impact: if lowered, deletes expired full backups. Range: 1 to 1000. Unit: backups. Apply mode: hot. */
   minimum?: Input<number>;
-  /** Number of daily backups to keep (the newest of each day that has a backup). Default: 7. Range: 1 to 3650. Unit: backups. Apply mode: hot. */
+  /** Number of daily backups to keep (the newest of each day that has a backup). Impact: if lowered, deletes older daily backups. Default: 7. Range: 1 to 3650. Unit: backups. Apply mode: hot. */
   daily?: Input<number>;
-  /** Number of weekly backups to keep (the newest of each week that has a backup). Default: 4. Range: 0 to 520. Unit: backups. Apply mode: hot. */
+  /** Number of weekly backups to keep (the newest of each week that has a backup). Impact: if lowered, deletes older weekly backups. Default: 4. Range: 0 to 520. Unit: backups. Apply mode: hot. */
   weekly?: Input<number>;
-  /** Number of monthly backups to keep (the newest of each month that has a backup). Default: 1. Range: 0 to 120. Unit: backups. Apply mode: hot. */
+  /** Number of monthly backups to keep (the newest of each month that has a backup). Impact: if lowered, deletes older monthly backups. Default: 1. Range: 0 to 120. Unit: backups. Apply mode: hot. */
   monthly?: Input<number>;
 }
 
 /** Backups of the changes since the last full backup, for point-in-time recovery (PITR). */
 export interface BackupDeltaArgs {
-  /** Takes incremental backups between full backups. Default: true. Apply mode: hot. */
+  /** Takes incremental backups between full backups. Impact: if disabled, weakens point-in-time recovery (PITR). Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Time between incremental backups. This is the recovery point objective (RPO) if the whole cluster is lost. Default: "1m". Range: 5s to 1h. Apply mode: hot. */
+  /** Time between incremental backups. This is the recovery point objective (RPO) if the whole cluster is lost. Impact: if raised, weakens the recovery point objective (RPO). Default: "1m". Range: 5s to 1h. Apply mode: hot. */
   interval?: Input<string>;
-  /** How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too. Default: "7d". Range: 1h to 365d. Apply mode: hot. */
+  /** How far back point-in-time recovery (PITR) can reach. All full backups in this window are kept too. Impact: if lowered, deletes older restore points. Default: "7d". Range: 1h to 365d. Apply mode: hot. */
   retention?: Input<string>;
 }
 
 /** Verifies the newest backup by restoring it into a temporary node and comparing checksums. */
 export interface BackupDrillArgs {
-  /** Runs restore drills on the leader, according to the schedule. Default: true. Apply mode: hot. */
+  /** Runs restore drills on the leader, according to the schedule. Impact: if disabled, weakens the verification of backups. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Cron schedule for restore drills, in UTC. Default: "0 4 * * 0". Apply mode: hot. */
+  /** Cron schedule for restore drills, in UTC. Impact: if changed to a different frequency, weakens the verification of backups if it runs less often. Default: "0 4 * * 0". Apply mode: hot. */
   schedule?: Input<string>;
   /** How long a scheduled restore drill may make no progress before it fails. Half of it is the RTO target of the DrillOverTarget alert. Default: "30m". Range: 1m to 24h. Apply mode: hot. */
   timeout?: Input<string>;
@@ -958,17 +958,17 @@ export interface BackupDrillArgs {
 
 /** The primary backup location. Every backup is written here first. */
 export interface BackupStorageArgs {
-  /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Impact: if changed, weakens backups, because the existing ones stay in the old location. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   type?: Input<"filesystem" | "s3">;
-  /** Directory for backups if the type is `filesystem`. Defaults to `<data_dir>-backups`. Apply mode: hot. Must not be an Output on: compose. */
+  /** Directory for backups if the type is `filesystem`. Defaults to `<data_dir>-backups`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. Must not be an Output on: compose. */
   path?: Input<string>;
-  /** Bucket for backups if the type is `s3`. Apply mode: hot. */
+  /** Bucket for backups if the type is `s3`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   bucket?: Input<string>;
-  /** Prefix of the names of all backup objects. Defaults to the cluster name. Apply mode: hot. Must not be an Output on: global. */
+  /** Prefix of the names of all backup objects. Defaults to the cluster name. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. Must not be an Output on: global. */
   prefix?: Input<string>;
   /** Region of the bucket. Reads for a restore follow a redirect to a different region; writes do not. Apply mode: hot. */
   region?: Input<string>;
-  /** URL of an S3-compatible service other than Amazon S3. Apply mode: hot. */
+  /** URL of an S3-compatible service other than Amazon S3. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   endpoint?: Input<string>;
   /** Sends CRC32 checksums with uploads. Some S3 services require them and others reject them. Defaults to true for Amazon S3, and to false if an endpoint is set. Apply mode: hot. */
   checksums?: Input<boolean>;
@@ -978,11 +978,11 @@ export interface BackupStorageArgs {
   secretAccessKey?: Input<string>;
   /** Session token of a temporary access key. It is not refreshed, so prefer a role for a running cluster. If the access key comes from AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN is used instead. Apply mode: hot. Secret. */
   sessionToken?: Input<string>;
-  /** Encrypts backups before they leave the node. Default: true. Apply mode: hot. */
+  /** Encrypts backups before they leave the node. Impact: if disabled, weakens the encryption of backups. Default: true. Apply mode: hot. */
   encryption?: Input<boolean>;
-  /** Path of a file that contains the backup encryption password. If unset, the components generate a password and store it as a stack secret. Apply mode: hot. */
+  /** Path of a file that contains the backup encryption password. If unset, the components generate a password and store it as a stack secret. Impact: if changed, weakens backups, because existing ones may need the old password. Apply mode: hot. */
   passwordFile?: Input<string>;
-  /** Additional age public keys whose private keys can decrypt the backups. Use them for a recovery key that is stored away from the cluster. Apply mode: hot. */
+  /** Additional age public keys whose private keys can decrypt the backups. Use them for a recovery key that is stored away from the cluster. Impact: if reduced, weakens backups, because those keys cannot decrypt new ones. Apply mode: hot. */
   recoveryRecipients?: Input<Input<string>[]>;
 }
 
@@ -990,17 +990,17 @@ export interface BackupStorageArgs {
 export interface BackupCopiesItemArgs {
   /** Name of the copy in the status and in metrics, and for `--from` and restore.from. Apply mode: hot. */
   name: Input<string>;
-  /** Type of the location: a directory or an S3 bucket. Kubernetes supports only `s3`. Apply mode: hot. */
+  /** Type of the location: a directory or an S3 bucket. Kubernetes supports only `s3`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   type: Input<"filesystem" | "s3">;
-  /** Directory of the copy. Required if the type is `filesystem`. Apply mode: hot. */
+  /** Directory of the copy. Required if the type is `filesystem`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   path?: Input<string>;
-  /** Bucket of the copy. Required if the type is `s3`. Apply mode: hot. */
+  /** Bucket of the copy. Required if the type is `s3`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   bucket?: Input<string>;
-  /** Prefix of the names of all objects of the copy. Defaults to the cluster name. In standby mode, each region appends its name. Apply mode: hot. */
+  /** Prefix of the names of all objects of the copy. Defaults to the cluster name. In standby mode, each region appends its name. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   prefix?: Input<string>;
   /** Region of the bucket. Apply mode: hot. */
   region?: Input<string>;
-  /** URL of an S3-compatible service other than Amazon S3. Apply mode: hot. */
+  /** URL of an S3-compatible service other than Amazon S3. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   endpoint?: Input<string>;
   /** Sends CRC32 checksums with uploads. Some S3 services require them and others reject them. Defaults to true for Amazon S3, and to false if an endpoint is set. Apply mode: hot. */
   checksums?: Input<boolean>;
@@ -1024,7 +1024,7 @@ export interface RestoreArgs {
   revision?: Input<number>;
   /** ID of the timeline to restore. Defaults to the newest timeline that reaches back to the restore target. Apply mode: hot. */
   timeline?: Input<string>;
-  /** Allows a restore although the cluster's own backup locations have newer data. Set it to the ID of the newest backup, which the refusal names. It stops applying once there is a newer one. Apply mode: hot. */
+  /** Allows a restore although the cluster's own backup locations have newer data. Set it to the ID of the newest backup, which the refusal names. It stops applying once there is a newer one. Impact: if set or changed, hides the data in newer backups from a restore. Apply mode: hot. */
   ignoreBackupsUpTo?: Input<string>;
   /** Password of the backups: the backupPassword output of the cluster that wrote them. If not set, this cluster's own backup password is used. Apply mode: hot. Secret. */
   password?: Input<string>;
@@ -1040,17 +1040,17 @@ export interface RestoreArgs {
 
 /** Local checkpoints, and automatic recovery of crashed nodes. */
 export interface RecoveryArgs {
-  /** Keeps checkpoints on the node's own disk, so that you can return to an earlier state. Default: false. Apply mode: hot. */
+  /** Keeps checkpoints on the node's own disk, so that you can return to an earlier state. Impact: if disabled, weakens local recovery. Default: false. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval. Default: "5m". Range: 10s to 24h. Apply mode: hot. */
+  /** Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval. Impact: if raised, weakens local recovery. Default: "5m". Range: 10s to 24h. Apply mode: hot. */
   checkpointInterval?: Input<string>;
-  /** Maximum number of checkpoints to keep. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. */
+  /** Maximum number of checkpoints to keep. Impact: if lowered, deletes the oldest checkpoints. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. */
   maxCheckpoints?: Input<number>;
-  /** Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory. Apply mode: rolling. */
+  /** Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory. Impact: if changed, hides the existing checkpoints. Apply mode: rolling. */
   dir?: Input<string>;
-  /** Restarts a crashed node automatically. Default: true. Apply mode: hot. */
+  /** Restarts a crashed node automatically. Impact: if disabled, weakens local recovery. Default: true. Apply mode: hot. */
   autoRestart?: Input<boolean>;
-  /** Copies the node's data before a recovery modifies it. Default: true. Apply mode: hot. */
+  /** Copies the node's data before a recovery modifies it. Impact: if disabled, weakens local recovery. Default: true. Apply mode: hot. */
   backupBeforeRecovery?: Input<boolean>;
   /** Maximum number of consecutive restarts, after which a crashed node is left stopped. Default: 5. Range: 1 to 100. Unit: attempts. Apply mode: hot. */
   maxRestartAttempts?: Input<number>;
@@ -1132,13 +1132,13 @@ export interface TasksArgs {
   sweepInterval?: Input<string>;
   /** Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Range: 1s to 365d. Apply mode: hot. */
   defaultDeadline?: Input<string>;
-  /** Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After. Impact: if lowered, locks out submitters while more tasks are queued. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
   maxQueued?: Input<number>;
-  /** Maximum number of tasks that one request may claim. Default: 100. Range: 1 to 1000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of tasks that one request may claim. Impact: if lowered, locks out workers that claim more tasks at once. Default: 100. Range: 1 to 1000. Unit: tasks. Apply mode: hot. */
   maxClaim?: Input<number>;
-  /** Maximum size of a task's payload. etcd accepts at most 1.5 MiB per request. Default: "256Ki". Range: 1Ki to 1Mi. Apply mode: hot. */
+  /** Maximum size of a task's payload. etcd accepts at most 1.5 MiB per request. Impact: if lowered, locks out clients that submit larger payloads. Default: "256Ki". Range: 1Ki to 1Mi. Apply mode: hot. */
   maxPayloadSize?: Input<string>;
-  /** Maximum size of a task's result. Default: "256Ki". Range: 1Ki to 1Mi. Apply mode: hot. */
+  /** Maximum size of a task's result. Impact: if lowered, locks out workers that report larger results. Default: "256Ki". Range: 1Ki to 1Mi. Apply mode: hot. */
   maxResultSize?: Input<string>;
   /** Retry-After value of the 503 response to submissions in maintenance mode. Default: "30s". Range: 1s to 1h. Apply mode: hot. */
   maintenanceRetryAfter?: Input<string>;
@@ -1150,9 +1150,9 @@ export interface TasksArgs {
 
 /** Task priorities. Tasks with a higher priority are claimed first. */
 export interface TasksPrioritiesArgs {
-  /** The lowest priority that a task may have. Default: 0. Range: -1000 to 1000. Apply mode: hot. */
+  /** The lowest priority that a task may have. Impact: if raised, locks out clients that submit lower priorities. Default: 0. Range: -1000 to 1000. Apply mode: hot. */
   lowest?: Input<number>;
-  /** The highest priority that a task may have. Default: 9. Range: -1000 to 1000. Apply mode: hot. */
+  /** The highest priority that a task may have. Impact: if lowered, locks out clients that submit higher priorities. Default: 9. Range: -1000 to 1000. Apply mode: hot. */
   highest?: Input<number>;
   /** Priority of a task that does not specify one. Default: 5. Range: -1000 to 1000. Apply mode: hot. */
   default?: Input<number>;
@@ -1160,7 +1160,7 @@ export interface TasksPrioritiesArgs {
 
 /** Retry policy for tasks that fail or whose worker stops sending heartbeats. */
 export interface TasksRetryArgs {
-  /** Maximum number of attempts, including the first, after which a task fails permanently. A task can specify fewer. Default: 3. Range: 1 to 100. Unit: attempts. Apply mode: hot. */
+  /** Maximum number of attempts, including the first, after which a task fails permanently. A task can specify fewer. Impact: if lowered, locks out clients that request more attempts. Default: 3. Range: 1 to 100. Unit: attempts. Apply mode: hot. */
   maxAttempts?: Input<number>;
   /** Delay before the first retry of a task. Default: "1s". Range: 0s to 1h. Apply mode: hot. */
   delay?: Input<string>;
@@ -1172,21 +1172,21 @@ export interface TasksRetryArgs {
 
 /** Retention of finished tasks and of the operations log. */
 export interface TasksRetentionArgs {
-  /** How long a completed or cancelled task is kept. Default: "7d". Range: 1m to 365d. Apply mode: hot. */
+  /** How long a completed or cancelled task is kept. Impact: if lowered, deletes older finished tasks and their results. Default: "7d". Range: 1m to 365d. Apply mode: hot. */
   finishedTasks?: Input<string>;
-  /** Maximum number of completed and cancelled tasks to keep. The oldest are deleted first. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of completed and cancelled tasks to keep. The oldest are deleted first. Impact: if lowered, deletes the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
   maxFinishedTasks?: Input<number>;
-  /** How long a failed task is kept. If unset, it equals `finished_tasks`. Range: 1m to 365d. Apply mode: hot. */
+  /** How long a failed task is kept. If unset, it equals `finished_tasks`. Impact: if lowered, deletes older failed tasks. Range: 1m to 365d. Apply mode: hot. */
   failedTasks?: Input<string>;
-  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`. Impact: if lowered, deletes the oldest failed tasks. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
   maxFailedTasks?: Input<number>;
-  /** Maximum number of entries in the operations log. The oldest are deleted first. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. */
+  /** Maximum number of entries in the operations log. The oldest are deleted first. Impact: if lowered, deletes the oldest entries of the operations log. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. */
   maxOperations?: Input<number>;
 }
 
 /** A store for JSON values, with compare-and-set and watches. */
 export interface TasksKeyValueArgs {
-  /** Maximum size of a value. etcd accepts at most 1.5 MiB per request. Default: "256Ki". Range: 1Ki to 1Mi. Apply mode: hot. */
+  /** Maximum size of a value. etcd accepts at most 1.5 MiB per request. Impact: if lowered, locks out clients that write larger values. Default: "256Ki". Range: 1Ki to 1Mi. Apply mode: hot. */
   maxValueSize?: Input<string>;
   /** Maximum number of concurrent watches per node. Further watches get status 503. Default: 1000. Range: 1 to 100000. Unit: watches. Apply mode: hot. */
   maxWatchers?: Input<number>;
@@ -1194,9 +1194,9 @@ export interface TasksKeyValueArgs {
 
 /** The workload of system ollamamax: a gateway that routes requests to model servers. fault_tolerance.redundancy sets the number of copies of each model. */
 export interface InferenceArgs {
-  /** The model servers of this node. Defaults to the Ollama on the same host. Default: [{"name":"local","url":"http://127.0.0.1:11434","weight":1,"maxConcurrent":2}]. Apply mode: hot. */
+  /** The model servers of this node. Defaults to the Ollama on the same host. Impact: if an entry is removed, locks out clients of the models that no other server has. Default: [{"name":"local","url":"http://127.0.0.1:11434","weight":1,"maxConcurrent":2}]. Apply mode: hot. */
   backends?: Input<Input<InferenceBackendsItemArgs>[]>;
-  /** Additional names for models. Apply mode: hot. */
+  /** Additional names for models. Impact: if an entry is removed, locks out the affected clients. Apply mode: hot. */
   aliases?: Input<Input<InferenceAliasesItemArgs>[]>;
   modelServer?: Input<InferenceModelServerArgs>;
   /** How a model server is chosen. `model_affinity` picks the least loaded server that has the model loaded, `least_loaded` the least loaded server overall, and `round_robin` each server in turn. Default: "model_affinity". Apply mode: hot. */
@@ -1217,7 +1217,7 @@ export interface InferenceArgs {
   hedging?: Input<InferenceHedgingArgs>;
   limits?: Input<InferenceLimitsArgs>;
   pulls?: Input<InferencePullsArgs>;
-  /** Origins that may call the inference API from a browser (CORS), in addition to localhost. `*` allows all origins. Default: []. Apply mode: hot. */
+  /** Origins that may call the inference API from a browser (CORS), in addition to localhost. `*` allows all origins. Impact: if reduced, locks out web pages of those origins; if extended, weakens the protection against cross-origin requests. Default: []. Apply mode: hot. */
   allowedOrigins?: Input<Input<string>[]>;
   /** Also exports metrics that follow the OpenTelemetry semantic conventions for generative AI. Default: false. Apply mode: hot. */
   genAiMetrics?: Input<boolean>;
@@ -1229,7 +1229,7 @@ export interface InferenceBackendsItemArgs {
   name: Input<string>;
   /** Base URL of the model server. Its path is prepended to every request. Other nodes reach a loopback URL through this node, and connect to any other URL directly. Apply mode: hot. */
   url: Input<string>;
-  /** API of the model server. Defaults to `ollama`. Use `openai` for any OpenAI-compatible server, such as vLLM or llama.cpp. It gets only the inference requests under /v1, and its URL may end with /v1. Apply mode: hot. */
+  /** API of the model server. Defaults to `ollama`. Use `openai` for any OpenAI-compatible server, such as vLLM or llama.cpp. It gets only the inference requests under /v1, and its URL may end with /v1. Impact: if set to `openai`, locks out Ollama clients of the models that only this server has. Apply mode: hot. */
   api?: Input<"ollama" | "openai">;
   /** Bearer token that the node sends with every request to the model server. Nodes that do not have the server in their own config reach it through this node. Apply mode: hot. Secret. */
   apiKey?: Input<string>;
@@ -1243,9 +1243,9 @@ export interface InferenceBackendsItemArgs {
   gpu?: Input<boolean>;
   /** Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry. Apply mode: hot. */
   modelsDirectory?: Input<string>;
-  /** The only models that the gateway uses or places on the model server, with `*` as a wildcard. If unset, all models are included. Apply mode: hot. */
+  /** The only models that the gateway uses or places on the model server, with `*` as a wildcard. If unset, all models are included. Impact: if narrowed, locks out clients of the other models that only this server has. Apply mode: hot. */
   includeModels?: Input<Input<string>[]>;
-  /** Models that the gateway does not list, use, place or delete on the model server, with `*` as a wildcard. It takes precedence over include_models. Apply mode: hot. */
+  /** Models that the gateway does not list, use, place or delete on the model server, with `*` as a wildcard. It takes precedence over include_models. Impact: if extended, locks out clients of those models if only this server has them. Apply mode: hot. */
   excludeModels?: Input<Input<string>[]>;
 }
 
@@ -1253,7 +1253,7 @@ export interface InferenceBackendsItemArgs {
 export interface InferenceAliasesItemArgs {
   /** Name of the alias. It hides a model with the same name. Apply mode: hot. */
   name: Input<string>;
-  /** Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one. Apply mode: hot. */
+  /** Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one. Impact: if reduced, locks out clients that cannot use the remaining models. Apply mode: hot. */
   models: Input<Input<string>[]>;
 }
 
@@ -1327,21 +1327,21 @@ export interface InferenceHedgingArgs {
 
 /** Limits for a single inference request. */
 export interface InferenceLimitsArgs {
-  /** Maximum size of a request body, including the prompt, images and history. Default: "32Mi". Range: 1Ki to 1Gi. Apply mode: hot. */
+  /** Maximum size of a request body, including the prompt, images and history. Impact: if lowered, locks out clients that send larger requests. Default: "32Mi". Range: 1Ki to 1Gi. Apply mode: hot. */
   maxBody?: Input<string>;
-  /** Maximum size of a request's text, excluding images. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: hot. */
+  /** Maximum size of a request's text, excluding images. Impact: if lowered, locks out clients that send larger requests. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: hot. */
   maxPrompt?: Input<string>;
-  /** Maximum number of output tokens of a request. A request for more is rejected, and one that names no limit gets this one. If unset, there is no limit. Range: 1 to 10000000. Unit: tokens. Apply mode: hot. */
+  /** Maximum number of output tokens of a request. A request for more is rejected, and one that names no limit gets this one. If unset, there is no limit. Impact: if lowered, locks out clients that request more tokens. Range: 1 to 10000000. Unit: tokens. Apply mode: hot. */
   maxOutputTokens?: Input<number>;
 }
 
 /** Controls model management and the registries that it may use. */
 export interface InferencePullsArgs {
-  /** Allows clients to pull, push, create, copy and delete models. Default: true. Apply mode: hot. */
+  /** Allows clients to pull, push, create, copy and delete models. Impact: if disabled, locks out clients that manage models. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Registries that models may be pulled from, pushed to and created from. Default: ["registry.ollama.ai"]. Apply mode: hot. */
+  /** Registries that models may be pulled from, pushed to and created from. Impact: if reduced, locks out clients that use those registries. Default: ["registry.ollama.ai"]. Apply mode: hot. */
   registries?: Input<Input<string>[]>;
-  /** Allows clients to send `insecure`, with which Ollama uses plain HTTP to reach the registry. Default: false. Apply mode: hot. */
+  /** Allows clients to send `insecure`, with which Ollama uses plain HTTP to reach the registry. Impact: if disabled, locks out clients that use a registry without TLS; if enabled, weakens TLS. Default: false. Apply mode: hot. */
   insecure?: Input<boolean>;
   /** Models that nodes may pull to create missing copies, with `*` as a wildcard. A pull sends the model's name to its registry, so by default nodes pull only models that a client has pulled through the gateway. Apply mode: hot. */
   automatic?: Input<Input<string>[]>;
@@ -1349,19 +1349,19 @@ export interface InferencePullsArgs {
 
 /** The workload of system grape: collections, documents and search. */
 export interface VectorsArgs {
-  /** Dimension of a new collection that specifies none and has no embedding model. Existing collections keep theirs. Default: 1536. Range: 1 to 65535. Unit: dimensions. Apply mode: hot. */
+  /** Dimension of a new collection that specifies none and has no embedding model. Existing collections keep theirs. Impact: if changed, locks out clients that create collections with the default dimension. Default: 1536. Range: 1 to 65535. Unit: dimensions. Apply mode: hot. */
   dimension?: Input<number>;
   /** Distance metric of a new collection that specifies none. Existing collections keep theirs. Default: "cosine". Apply mode: hot. */
   distance?: Input<"cosine" | "dot" | "l2">;
-  /** Maximum number of documents in all collections together. Further documents get 507. Default: 10000000. Range: 1 to 1000000000. Unit: documents. Apply mode: hot. */
+  /** Maximum number of documents in all collections together. Further documents get 507. Impact: if lowered, locks out writers once the limit is reached. Default: 10000000. Range: 1 to 1000000000. Unit: documents. Apply mode: hot. */
   maxDocuments?: Input<number>;
-  /** Maximum number of collections. For many tenants, use one collection and API keys with a filter. Default: 1000. Range: 1 to 10000. Unit: collections. Apply mode: hot. */
+  /** Maximum number of collections. For many tenants, use one collection and API keys with a filter. Impact: if lowered, locks out clients that create collections beyond the limit. Default: 1000. Range: 1 to 10000. Unit: collections. Apply mode: hot. */
   maxCollections?: Input<number>;
   /** Compresses content of 1 KiB or more with zstd. A change applies to later writes. Default: true. Apply mode: hot. */
   compression?: Input<boolean>;
-  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background. Range: 1 to 7. Unit: copies. Apply mode: hot. */
+  /** Replicas of each shard in Weaviate, each on a different member. The default is 3, or the number of members if that is less. Writes need a majority of the replicas, so 2 tolerates no failure. After a change, replicas are added or removed in the background. Impact: if lowered, deletes replicas of each shard; if lowered, weakens redundancy. Range: 1 to 7. Unit: copies. Apply mode: hot. */
   replicationFactor?: Input<number>;
-  /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write, with the exceptions in docs/grape.md. `one` uses the node's own data, which may be stale, and works without a quorum. Default: "quorum". Apply mode: hot. */
+  /** Default consistency of reads and searches. `quorum` and `all` see every acknowledged write, with the exceptions in docs/grape.md. `one` uses the node's own data, which may be stale, and works without a quorum. Impact: if set to `one`, weakens the consistency of reads. Default: "quorum". Apply mode: hot. */
   readConsistency?: Input<"one" | "quorum" | "all">;
   cache?: Input<VectorsCacheArgs>;
   writes?: Input<VectorsWritesArgs>;
@@ -1390,9 +1390,9 @@ export interface VectorsCacheArgs {
 
 /** Limits for ingesting documents. */
 export interface VectorsWritesArgs {
-  /** Maximum number of documents in one request. Default: 2000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
+  /** Maximum number of documents in one request. Impact: if lowered, locks out clients that send larger batches. Default: 2000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
   maxBatchSize?: Input<number>;
-  /** Maximum body size of a request that writes documents. It replaces `api.body_limit` and `load_balancer.max_body_size` for these requests. Default: "100Mi". Range: 1Mi to 256Mi. Apply mode: rolling. */
+  /** Maximum body size of a request that writes documents. It replaces `api.body_limit` and `load_balancer.max_body_size` for these requests. Impact: if lowered, locks out clients that send larger requests. Default: "100Mi". Range: 1Mi to 256Mi. Apply mode: rolling. */
   maxBody?: Input<string>;
   /** Maximum number of documents in one transaction. The store limits a transaction to 100 documents, so only lower values have an effect. Default: 5000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
   batchSize?: Input<number>;
@@ -1443,13 +1443,13 @@ export interface VectorsSearchArgs {
   threads?: Input<number>;
   /** Timeout of a search. `api.request_timeout` applies too. Default: "10s". Range: 10ms to 10m. Apply mode: hot. */
   timeout?: Input<string>;
-  /** Maximum of `offset` plus `top_k` in a search. Default: 1000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
+  /** Maximum of `offset` plus `top_k` in a search. Impact: if lowered, locks out clients that request more results. Default: 1000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
   maxResults?: Input<number>;
 }
 
 /** An OpenAI-compatible endpoint that embeds documents and queries that have no vector. It receives their text. */
 export interface VectorsEmbeddingArgs {
-  /** Base URL of the embedding endpoint, without `/embeddings`. If unset, text is searched by keyword only. Apply mode: hot. */
+  /** Base URL of the embedding endpoint, without `/embeddings`. If unset, text is searched by keyword only. Impact: if removed, locks out clients that send text without a vector. Apply mode: hot. */
   url?: Input<string>;
   /** Embedding model for new collections. A collection keeps the model that it was created with. Apply mode: hot. */
   model?: Input<string>;
@@ -1465,7 +1465,7 @@ export interface VectorsEmbeddingArgs {
 
 /** The engine that stores and indexes the documents of a cluster. Each member runs it as a child process. */
 export interface VectorsWeaviateArgs {
-  /** Uses Weaviate if the members run their own etcd and the cluster is not stretched across regions. Otherwise all documents stay in etcd, and every node indexes them with usearch. Default: true. Apply mode: migrate. */
+  /** Uses Weaviate if the members run their own etcd and the cluster is not stretched across regions. Otherwise all documents stay in etcd, and every node indexes them with usearch. Impact: if changed, hides the documents in the old engine. Default: true. Apply mode: migrate. */
   enabled?: Input<boolean>;
   /** Path of the Weaviate executable. Defaults to QUORUMKIT_WEAVIATE, then to `weaviate` on the PATH. The node image contains it, and `pulumi up` provides it for local processes. Apply mode: rolling. */
   binary?: Input<string>;
@@ -1475,7 +1475,7 @@ export interface VectorsWeaviateArgs {
   raftPort?: Input<number>;
   /** How long Weaviate may take to accept connections after it starts. Loading the shards afterwards has no time limit. Default: "5m". Range: 1s to 1h. Apply mode: rolling. */
   startTimeout?: Input<string>;
-  /** How long etcd keeps its copy of a written document. Weaviate does not fsync writes, so a value below the 35 seconds in which Linux flushes them risks data loss in a power failure. Default: "1m". Range: 1s to 10m. Apply mode: hot. */
+  /** How long etcd keeps its copy of a written document. Weaviate does not fsync writes, so a value below the 35 seconds in which Linux flushes them risks data loss in a power failure. Impact: if lowered, weakens durability in a power failure. Default: "1m". Range: 1s to 10m. Apply mode: hot. */
   offloadAfter?: Input<string>;
 }
 
@@ -1483,27 +1483,27 @@ export interface VectorsWeaviateArgs {
 export interface ArtifactsArgs {
   /** Accepted only for compatibility with MAIF. The actual role follows from `node.role`: every member accepts writes and stores copies, and a gateway is a cache node. Used only for validation. Apply mode: rolling. */
   role?: Input<"primary" | "secondary" | "cache">;
-  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Range: 1 to 20. Unit: copies. Apply mode: hot. */
+  /** Copies of each block on the backend `filesystem`, each on a different member. Default: 3, or the number of members if that is lower. Impact: if lowered, deletes copies of each block; if lowered, weakens redundancy. Range: 1 to 20. Unit: copies. Apply mode: hot. */
   replicationFactor?: Input<number>;
-  /** Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them. Default: "quorum". Apply mode: hot. */
+  /** Copies that must be on disk before a write is acknowledged; `quorum` is a majority of them. Impact: if changed towards `one`, weakens the durability of acknowledged pushes. Default: "quorum". Apply mode: hot. */
   consistencyLevel?: Input<"one" | "quorum" | "all">;
   /** Maximum size of the blocks of new blobs. A block is the unit of verification, repair and caching. Default: "4Mi". Range: 64Ki to 64Mi. Apply mode: hot. */
   blockSize?: Input<string>;
-  /** Maximum size of one file or layer. Default: "10Gi". Range: 1Mi to 5Ti. Apply mode: hot. */
+  /** Maximum size of one file or layer. Impact: if lowered, locks out clients that push larger files. Default: "10Gi". Range: 1Mi to 5Ti. Apply mode: hot. */
   maxArtifactSize?: Input<string>;
   /** Disk space for cached blocks on each gateway, and with the backend `s3` on each member too. The least recently used blocks are evicted first. Default: "10Gi". Range: 1Mi to 100Ti. Apply mode: hot. */
   cacheSize?: Input<string>;
-  /** Repositories that clients may read without a credential if authentication is enabled. Default: []. Apply mode: hot. */
+  /** Repositories that clients may read without a credential if authentication is enabled. Impact: if reduced, locks out clients without a credential; if extended, weakens authentication. Default: []. Apply mode: hot. */
   publicRepositories?: Input<Input<string>[]>;
-  /** Tags that cannot be moved or deleted, and that never expire. Apply mode: hot. */
+  /** Tags that cannot be moved or deleted, and that never expire. Impact: if reduced by tags that a retention rule matches, deletes those that `retention.tags` does not keep; if reduced, weakens their protection against overwriting. Apply mode: hot. */
   immutableTags?: Input<Input<ArtifactsImmutableTagsItemArgs>[]>;
-  /** Storage quotas. A push must fit into every quota that matches its repository. Apply mode: hot. */
+  /** Storage quotas. A push must fit into every quota that matches its repository. Impact: if a quota is added, lowered or shared by more repositories, locks out pushes beyond the quota. Apply mode: hot. */
   quotas?: Input<Input<ArtifactsQuotasItemArgs>[]>;
-  /** The registries that this one is a pull-through cache for. Apply mode: hot. */
+  /** The registries that this one is a pull-through cache for. Impact: if an entry is removed, deletes the cached images that those rules do not keep; if an entry is added, hides the local repositories with those names; if an entry is removed, locks out the affected clients. Apply mode: hot. */
   upstreams?: Input<Input<ArtifactsUpstreamsItemArgs>[]>;
-  /** The Ollama servers that may pull private models. It needs `external_url`. Apply mode: hot. */
+  /** The Ollama servers that may pull private models. It needs `external_url`. Impact: if an entry is removed, locks out the affected servers. Apply mode: hot. */
   ollamaKeys?: Input<Input<ArtifactsOllamaKeysItemArgs>[]>;
-  /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Apply mode: hot. */
+  /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Impact: if changed or removed, locks out clients that can reach only the old URL. Apply mode: hot. */
   externalUrl?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
   retention?: Input<ArtifactsRetentionArgs>;
@@ -1535,21 +1535,21 @@ export interface ArtifactsQuotasItemArgs {
 export interface ArtifactsUpstreamsItemArgs {
   /** The registry as image names spell it. Its content is cached under this prefix, with `-` in place of `:`. Apply mode: hot. */
   registry: Input<string>;
-  /** Its URL, without `/v2`. Default: the registry over HTTPS; for docker.io, registry-1.docker.io. Apply mode: hot. */
+  /** Its URL, without `/v2`. Default: the registry over HTTPS; for docker.io, registry-1.docker.io. Impact: if changed, hides the cached tags that the new URL does not have. Apply mode: hot. */
   url?: Input<string>;
-  /** User name for the registry. Apply mode: hot. */
+  /** User name for the registry. Impact: if removed, locks out clients of its private images. Apply mode: hot. */
   username?: Input<string>;
-  /** Password or access token for the registry. Every client that may pull from the cache benefits from it. Apply mode: hot. Secret. */
+  /** Password or access token for the registry. Every client that may pull from the cache benefits from it. Impact: if removed, locks out clients of its private images. Apply mode: hot. Secret. */
   password?: Input<string>;
-  /** CA certificates in PEM format to trust for this registry, in addition to the public ones. Apply mode: hot. */
+  /** CA certificates in PEM format to trust for this registry, in addition to the public ones. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
   caCertificate?: Input<string>;
-  /** The registry's repositories that may be fetched. Default: all. Apply mode: hot. */
+  /** The registry's repositories that may be fetched. Default: all. Impact: if narrowed, locks out clients of its other repositories. Apply mode: hot. */
   repositories?: Input<Input<string>[]>;
-  /** Names that stand for this registry's repositories without the prefix, as Docker's `registry-mirrors` needs. In the registry API, they hide local repositories. Apply mode: hot. */
+  /** Names that stand for this registry's repositories without the prefix, as Docker's `registry-mirrors` needs. In the registry API, they hide local repositories. Impact: if extended, hides the local repositories with those names; if reduced, locks out clients that pull those names. Apply mode: hot. */
   unprefixedRepositories?: Input<Input<string>[]>;
   /** How long a node serves a cached tag before it asks the registry again. Default: "1m". Range: 0s to 30d. Apply mode: hot. */
   tagTtl?: Input<string>;
-  /** Cached content is evicted if it has not been pulled within this time. Default: "30d". Range: 1s to 36500d. Apply mode: hot. */
+  /** Cached content is evicted if it has not been pulled within this time. Impact: if lowered, deletes cached images sooner. Default: "30d". Range: 1s to 36500d. Apply mode: hot. */
   keepPulledWithin?: Input<string>;
 }
 
@@ -1557,30 +1557,30 @@ export interface ArtifactsUpstreamsItemArgs {
 export interface ArtifactsOllamaKeysItemArgs {
   /** The content of the server's `~/.ollama/id_ed25519.pub`. Apply mode: hot. */
   publicKey: Input<string>;
-  /** The repositories that it may pull: names, or prefixes followed by `*`. Apply mode: hot. */
+  /** The repositories that it may pull: names, or prefixes followed by `*`. Impact: if reduced, locks out its server from those repositories. Apply mode: hot. */
   repositories: Input<Input<string>[]>;
 }
 
 /** Where the blocks of artifacts are stored. */
 export interface ArtifactsStorageArgs {
-  /** Stores blocks on the disks of the members (`filesystem`), or in a bucket that all nodes share (`s3`). Default: "filesystem". Apply mode: migrate. */
+  /** Stores blocks on the disks of the members (`filesystem`), or in a bucket that all nodes share (`s3`). Impact: if changed, hides the artifacts in the old storage. Default: "filesystem". Apply mode: migrate. */
   backend?: Input<"filesystem" | "s3">;
-  /** Directory of the blocks and the cache. Default: `artifacts` in the node's data directory. Apply mode: migrate. */
+  /** Directory of the blocks and the cache. Default: `artifacts` in the node's data directory. Impact: if changed, hides the artifacts in the old storage. Apply mode: migrate. */
   directory?: Input<string>;
   s3?: Input<ArtifactsStorageS3Args>;
-  /** Starts or restores the cluster although content is missing from its storage. Set it to the value that the refusal names, which applies only to that loss. Apply mode: hot. */
+  /** Starts or restores the cluster although content is missing from its storage. Set it to the value that the refusal names, which applies only to that loss. Impact: if set or changed, deletes the record of the missing content, which is then lost. Apply mode: hot. */
   acceptDataLoss?: Input<string>;
 }
 
 /** Any S3-compatible bucket. Each cluster needs its own bucket or prefix. */
 export interface ArtifactsStorageS3Args {
-  /** Name of the bucket that stores the artifacts. Apply mode: migrate. */
+  /** Name of the bucket that stores the artifacts. Impact: if changed, hides the artifacts in the old storage. Apply mode: migrate. */
   bucket?: Input<string>;
   /** Region of the bucket. Default: "us-east-1". Apply mode: rolling. */
   region?: Input<string>;
-  /** URL of an S3-compatible service. Default: the AWS endpoint of the region. Apply mode: rolling. */
+  /** URL of an S3-compatible service. Default: the AWS endpoint of the region. Impact: if changed, hides the artifacts in the old service, unless both URLs lead to the same one. Apply mode: rolling. */
   endpoint?: Input<string>;
-  /** Prefix of all object keys. Default: "". Apply mode: migrate. */
+  /** Prefix of all object keys. Impact: if changed, hides the artifacts in the old storage. Default: "". Apply mode: migrate. */
   prefix?: Input<string>;
   /** Puts the bucket name in the path instead of the host name. Most services other than AWS need this. Default: false. Apply mode: rolling. */
   pathStyle?: Input<boolean>;
@@ -1594,11 +1594,11 @@ export interface ArtifactsStorageS3Args {
 
 /** Which tags and untagged versions expire. `keep_versions` and `max_age` are the default for repositories without a policy of their own, and a version expires if it exceeds either. By default, nothing expires. */
 export interface ArtifactsRetentionArgs {
-  /** Number of newest versions to keep in each repository. Range: 1 to 1000000. Unit: versions. Apply mode: hot. */
+  /** Number of newest versions to keep in each repository. Impact: if lowered, deletes older untagged versions. Range: 1 to 1000000. Unit: versions. Apply mode: hot. */
   keepVersions?: Input<number>;
-  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Range: 1s to 36500d. Apply mode: hot. */
+  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Impact: if lowered, deletes older untagged versions; if removed, deletes the untagged images that it kept from `keep_versions` or `tags`. Range: 1s to 36500d. Apply mode: hot. */
   maxAge?: Input<string>;
-  /** Rules by which tags expire. A version is deleted when its last tag expires. Apply mode: hot. */
+  /** Rules by which tags expire. A version is deleted when its last tag expires. Impact: if a rule matches more tags or keeps fewer, deletes tags and their versions. Apply mode: hot. */
   tags?: Input<Input<ArtifactsRetentionTagsItemArgs>[]>;
 }
 
@@ -1620,35 +1620,35 @@ export interface ArtifactsRetentionTagsItemArgs {
 
 /** Applies retention and deletes unreferenced blobs, while serving. */
 export interface ArtifactsGarbageCollectionArgs {
-  /** Enables garbage collection. Without it, nothing expires and no space is freed. Default: true. Apply mode: hot. */
+  /** Enables garbage collection. Without it, nothing expires and no space is freed. Impact: if enabled, deletes expired versions and unreferenced blobs. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Time between two garbage collection runs. Default: "10m". Range: 1s to 7d. Apply mode: hot. */
   interval?: Input<string>;
-  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push. Default: "12h". Range: 1s to 30d. Apply mode: hot. */
+  /** How long an unreferenced blob stays available after it was uploaded, mounted or checked with HEAD, or after its manifest was pulled. It must exceed the slowest push. Impact: if lowered, deletes unreferenced blobs sooner. Default: "12h". Range: 1s to 30d. Apply mode: hot. */
   gracePeriod?: Input<string>;
-  /** How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period. Range: 1s to 365d. Apply mode: hot. */
+  /** How long a deleted image or tag can be brought back. Its content stays in the storage for that long, but does not count towards a quota. Default: grace_period. Impact: if lowered, deletes deleted images and tags sooner, and permanently. Range: 1s to 365d. Apply mode: hot. */
   undeleteWindow?: Input<string>;
-  /** How long an upload may receive no data before it is discarded. Default: "24h". Range: 1s to 30d. Apply mode: hot. */
+  /** How long an upload may receive no data before it is discarded. Impact: if lowered, deletes paused uploads sooner. Default: "24h". Range: 1s to 30d. Apply mode: hot. */
   uploadTtl?: Input<string>;
 }
 
 /** Which regions may store which repositories. It applies to clusters with `regions`. */
 export interface ArtifactsPlacementArgs {
-  /** Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards. Default: []. Apply mode: hot. */
+  /** Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards. Impact: if extended, locks out clients in the excluded regions; if reduced, weakens data residency. Default: []. Apply mode: hot. */
   sensitiveRepositories?: Input<Input<string>[]>;
-  /** Repositories of the class `compliance`, which takes precedence over `sensitive`. Default: []. Apply mode: hot. */
+  /** Repositories of the class `compliance`, which takes precedence over `sensitive`. Impact: if extended, locks out clients in the excluded regions; if reduced, weakens data residency. Default: []. Apply mode: hot. */
   complianceRepositories?: Input<Input<string>[]>;
-  /** The regions that may store `sensitive_repositories`. A change does not move or delete existing copies. Default: "anywhere". Apply mode: hot. */
+  /** The regions that may store `sensitive_repositories`. A change does not move or delete existing copies. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   sensitiveData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions that may store all other repositories. A change does not move or delete existing copies. Default: "anywhere". Apply mode: hot. */
+  /** The regions that may store all other repositories. A change does not move or delete existing copies. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   publicData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions whose nodes may cache blocks on disk. Default: "anywhere". Apply mode: hot. */
+  /** The regions whose nodes may cache blocks on disk. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   cachedData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions that may store `compliance_repositories`. A change does not move or delete existing copies. Default: "anywhere". Apply mode: hot. */
+  /** The regions that may store `compliance_repositories`. A change does not move or delete existing copies. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   complianceData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions, by their names in regions.list, that `specific_region` stands for. Default: []. Apply mode: hot. */
+  /** The regions, by their names in regions.list, that `specific_region` stands for. Impact: if reduced, locks out clients in those regions; if extended, weakens data residency. Default: []. Apply mode: hot. */
   specificRegions?: Input<Input<string>[]>;
-  /** The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`. Apply mode: hot. */
+  /** The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`. Impact: if changed, locks out clients in the excluded regions; if changed, weakens data residency. Apply mode: hot. */
   onPremisesRegions?: Input<Input<string>[]>;
 }
 
@@ -1662,22 +1662,22 @@ export interface ArtifactsFailureDetectionArgs {
 
 /** Each member scrubs its blocks, and replaces missing or corrupted ones with copies from other members. */
 export interface ArtifactsRepairArgs {
-  /** Enables periodic scrubs. Regardless of it, every read verifies its blocks, and members fetch the blocks that they lack. Default: true. Apply mode: hot. */
+  /** Enables periodic scrubs. Regardless of it, every read verifies its blocks, and members fetch the blocks that they lack. Impact: if disabled, weakens the detection of corrupted blocks. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** How often each member reads and verifies all of its blocks. Default: "24h". Range: 1m to 30d. Apply mode: hot. */
+  /** How often each member reads and verifies all of its blocks. Impact: if raised, weakens the detection of corrupted blocks. Default: "24h". Range: 1m to 30d. Apply mode: hot. */
   interval?: Input<string>;
 }
 
 /** The Ollama servers that the target deploys with the nodes of system ollamamax. */
 export interface ModelServersArgs {
-  /** Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on hosts, Compose and Kubernetes, and `external` on other targets. Default: "auto". Apply mode: migrate. Must not be an Output on: compose. */
+  /** Whether the target deploys model servers. `beside` deploys one with each member. `external` uses the existing servers in inference.backends. `auto` means `beside` on hosts, Compose and Kubernetes, and `external` on other targets. Impact: if changed, hides the models of the old servers. Default: "auto". Apply mode: migrate. Must not be an Output on: compose. */
   placement?: Input<"auto" | "beside" | "external">;
   /** Container image of the model server, if it runs as a container. Default: "ollama/ollama:0.24.0". Apply mode: rolling. */
   image?: Input<string>;
   requests?: Input<ModelServersRequestsArgs>;
   limits?: Input<ModelServersLimitsArgs>;
   gpus?: Input<ModelServersGpusArgs>;
-  /** Keeps the model volumes when the stack is destroyed. Except on Compose, it must equal the target's keep_data. Default: true. Apply mode: hot. Must not be an Output on: compose. */
+  /** Keeps the model volumes when the stack is destroyed. Except on Compose, it must equal the target's keep_data. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. Must not be an Output on: compose. */
   keepModels?: Input<boolean>;
 }
 
@@ -1819,15 +1819,15 @@ export interface AutoscalingVerticalStorageArgs {
 
 /** The regions of a multi-region cluster, and failover between them. */
 export interface RegionsArgs {
-  /** Multi-region mode: one quorum across three regions (`stretched`), or one cluster per region, of which one accepts writes (`standby`). If unset, regions.list is validated but not deployed. Apply mode: migrate. Must not be an Output on: kubernetes, global. */
+  /** Multi-region mode: one quorum across three regions (`stretched`), or one cluster per region, of which one accepts writes (`standby`). If unset, regions.list is validated but not deployed. Impact: if changed, hides the region's data. Apply mode: migrate. Must not be an Output on: kubernetes, global. */
   mode?: Input<"stretched" | "standby">;
-  /** Name of the region that this stack deploys. A stack without it is the global stack, which connects the regions. Apply mode: migrate. Must not be an Output on: kubernetes. */
+  /** Name of the region that this stack deploys. A stack without it is the global stack, which connects the regions. Impact: if changed, hides the region's data. Apply mode: migrate. Must not be an Output on: kubernetes. */
   here?: Input<string>;
-  /** Secret from which the regions derive their shared tokens and CA. It must be the same in every region's stack. Generate it with `openssl rand -hex 32`. Regions with `platform: eks` get it from the global stack, which generates it if it is unset. Apply mode: rolling. Secret. */
+  /** Secret from which the regions derive their shared tokens and CA. It must be the same in every region's stack. Generate it with `openssl rand -hex 32`. Regions with `platform: eks` get it from the global stack, which generates it if it is unset. Impact: if changed or removed, locks out clients that use the old admin token or trust the old CA. Apply mode: rolling. Secret. */
   secret?: Input<string>;
-  /** Jurisdiction that the data must stay in. Every region that receives data or backups must list it in its jurisdictions. Used only for validation. Apply mode: hot. */
+  /** Jurisdiction that the data must stay in. Every region that receives data or backups must list it in its jurisdictions. Used only for validation. Impact: if changed or removed, weakens data residency. Apply mode: hot. */
   jurisdiction?: Input<string>;
-  /** The regions of the cluster. If empty, the cluster runs in one region, wherever its target is. Default: []. Apply mode: rolling. Must not be an Output on: global. */
+  /** The regions of the cluster. If empty, the cluster runs in one region, wherever its target is. Impact: if an entry is removed, weakens redundancy. Default: []. Apply mode: rolling. Must not be an Output on: global. */
   list?: Input<Input<RegionsListItemArgs>[]>;
   disasterRecovery?: Input<RegionsDisasterRecoveryArgs>;
   /** @deprecated Retired, and has no effect: connections between regions are always encrypted and authenticated, over any network that you provide. Replacement: regions.list[].exposure and regions.list[].networks. */
@@ -1839,25 +1839,25 @@ export interface RegionsArgs {
 export interface RegionsListItemArgs {
   /** Name of the region in this spec. Apply mode: migrate. */
   name: Input<string>;
-  /** Role of the region. In standby mode, the `primary` initially accepts writes, a `secondary` keeps a replica and can be promoted, and a `witness` is a tiebreaker without data. In stretched mode, the leader is kept in the `primary`. Default: "secondary". Apply mode: rolling. */
+  /** Role of the region. In standby mode, the `primary` initially accepts writes, a `secondary` keeps a replica and can be promoted, and a `witness` is a tiebreaker without data. In stretched mode, the leader is kept in the `primary`. Impact: if set to `witness`, weakens redundancy. Default: "secondary". Apply mode: rolling. */
   role?: Input<"primary" | "secondary" | "witness">;
-  /** Infrastructure provider of the region. Apply mode: migrate. */
+  /** Infrastructure provider of the region. Impact: if changed, hides the region's data. Apply mode: migrate. */
   provider?: Input<"aws" | "gcp" | "azure" | "on_premises">;
-  /** Kubernetes cluster of the region: an `existing` one, or `eks`, which the stacks create together with its network, images and DNS records. With `eks`, provider defaults to `aws`, and backups.bucket to a name that is derived from regions.dns.host. Default: "existing". Apply mode: migrate. */
+  /** Kubernetes cluster of the region: an `existing` one, or `eks`, which the stacks create together with its network, images and DNS records. With `eks`, provider defaults to `aws`, and backups.bucket to a name that is derived from regions.dns.host. Impact: if changed, hides the region's data. Default: "existing". Apply mode: migrate. */
   platform?: Input<"existing" | "eks">;
-  /** Number of members of the region's cluster in standby mode. In stretched mode, the top-level `members` are spread across the regions instead. Default: 3. Unit: nodes. Apply mode: rolling. */
+  /** Number of members of the region's cluster in standby mode. In stretched mode, the top-level `members` are spread across the regions instead. Impact: if lowered, weakens redundancy. Default: 3. Unit: nodes. Apply mode: rolling. */
   members?: Input<1 | 3 | 5 | 7>;
-  /** URL of the region's load balancer, with a host name that is unique to the region. Other regions and health checks connect to it. Apply mode: hot. */
+  /** URL of the region's load balancer, with a host name that is unique to the region. Other regions and health checks connect to it. Impact: if changed or removed, locks out clients that use the old URL. Apply mode: hot. */
   endpoint?: Input<string>;
   /** DNS domain of the members that vote across regions. Every region must be able to reach them at `<node id>.<domain>`. Apply mode: migrate. */
   domain?: Input<string>;
   /** Availability zones of the region. They override placement.zones. Default: []. Apply mode: rolling. */
   zones?: Input<Input<string>[]>;
-  /** Networks from which other regions see this region's traffic. They must not overlap with those of another region. With `platform: eks`, the first is the VPC's CIDR block. Only on target kubernetes. Default: []. Apply mode: hot. */
+  /** Networks from which other regions see this region's traffic. They must not overlap with those of another region. With `platform: eks`, the first is the VPC's CIDR block. Only on target kubernetes. Impact: if reduced, locks out that region's traffic from those networks. Default: []. Apply mode: hot. */
   networks?: Input<Input<string>[]>;
   /** Measured round-trip times to other regions, by region name. One direction of each pair is enough. The members' timeouts are derived from the longest. Default: {}. Apply mode: rolling. */
   roundTrips?: Input<Record<string, Input<string>>>;
-  /** Whether other regions reach this region over the internet (`public`) or over a private network (`private`). Default: "private". Apply mode: rolling. */
+  /** Whether other regions reach this region over the internet (`public`) or over a private network (`private`). Impact: if changed, locks out clients that use the load balancer's old address; if changed towards `public`, weakens network isolation. Default: "private". Apply mode: rolling. */
   exposure?: Input<"public" | "private">;
   /** Jurisdictions that apply to data in this region, for data residency checks. Empty means unspecified. Used only for validation. Default: []. Apply mode: hot. */
   jurisdictions?: Input<Input<string>[]>;
@@ -1870,9 +1870,9 @@ export interface RegionsListItemArgs {
 
 /** The region's own backup bucket and its replication. */
 export interface RegionsListBackupsItemArgs {
-  /** Backup bucket of this region. It overrides backup.storage.bucket. Apply mode: hot. */
+  /** Backup bucket of this region. It overrides backup.storage.bucket. Impact: if changed or removed, weakens backups, because the existing ones stay in the old bucket. Apply mode: hot. */
   bucket?: Input<string>;
-  /** Name of the region in regions.list to which the backup bucket is replicated. Apply mode: hot. */
+  /** Name of the region in regions.list to which the backup bucket is replicated. Impact: if changed or removed, weakens the redundancy of backups. Apply mode: hot. */
   copyTo?: Input<string>;
 }
 
@@ -1898,7 +1898,7 @@ export interface RegionsListCapacityItemArgs {
 
 /** The region's cloud infrastructure, in the provider's own terms. */
 export interface RegionsListMachinesItemArgs {
-  /** The cloud provider's name for the region. Defaults to the region's name in this spec. Apply mode: migrate. */
+  /** The cloud provider's name for the region. Defaults to the region's name in this spec. Impact: if changed, hides the region's data. Apply mode: migrate. */
   region?: Input<string>;
   /** @deprecated Retired, and has no effect: an existing cluster has its own hosts, and EKS Auto Mode selects instances that fit the pods. Replacement: resources, or machineType of the EksCluster component. */
   machineType?: Input<string>;
@@ -1912,11 +1912,11 @@ export interface RegionsListMachinesItemArgs {
 export interface RegionsListEksItemArgs {
   /** Kubernetes version. If unset, the cluster keeps the version that EKS chose at its creation. Apply mode: rolling. */
   version?: Input<string>;
-  /** Networks that may reach the Kubernetes API from the internet. If unset, only the public address of the host that runs Pulumi may. If empty, the API is reachable only from the VPC. Apply mode: hot. */
+  /** Networks that may reach the Kubernetes API from the internet. If unset, only the public address of the host that runs Pulumi may. If empty, the API is reachable only from the VPC. Impact: if reduced, locks out Kubernetes clients in those networks; if extended, weakens network isolation. Apply mode: hot. */
   apiNetworks?: Input<Input<string>[]>;
-  /** IAM roles that administer the cluster, in addition to the principal that created it. Do not list that one. Default: []. Apply mode: hot. */
+  /** IAM roles that administer the cluster, in addition to the principal that created it. Do not list that one. Impact: if reduced, locks out those roles from Kubernetes. Default: []. Apply mode: hot. */
   adminRoles?: Input<Input<string>[]>;
-  /** Prevents the deletion of the EKS cluster and, in the global stack, of the region's VPC and secret. Default: true. Apply mode: hot. */
+  /** Prevents the deletion of the EKS cluster and, in the global stack, of the region's VPC and secret. Impact: if disabled, weakens the protection against deletion. Default: true. Apply mode: hot. */
   deletionProtection?: Input<boolean>;
 }
 
@@ -1924,17 +1924,17 @@ export interface RegionsListEksItemArgs {
 export interface RegionsDisasterRecoveryArgs {
   /** Recovery time objective (RTO): the maximum time until the cluster works again after the loss of a region. Drills measure it, and an alert fires if it is missed. Default: "15m". Range: 1s to 7d. Apply mode: hot. */
   rtoTarget?: Input<string>;
-  /** Recovery point objective (RPO): the maximum period of recent writes that a failover may lose. Default: "5m". Range: 0s to 7d. Apply mode: hot. */
+  /** Recovery point objective (RPO): the maximum period of recent writes that a failover may lose. Impact: if raised, weakens the limit on the writes that a failover may lose. Default: "5m". Range: 0s to 7d. Apply mode: hot. */
   rpoTarget?: Input<string>;
   /** Replication lag of a standby region above which an alert fires, and regions.dns.read_host stops resolving to it. Default: "30s". Range: 100ms to 24h. Apply mode: hot. */
   replicationLagThreshold?: Input<string>;
-  /** Promotes a standby region automatically if the primary is lost. If false, you must fail over manually. Default: true. Apply mode: hot. */
+  /** Promotes a standby region automatically if the primary is lost. If false, you must fail over manually. Impact: if disabled, weakens disaster recovery. Default: true. Apply mode: hot. */
   automatedFailover?: Input<boolean>;
   /** How long the primary region accepts writes without renewing its lease with the witnesses. A standby waits 20% longer than this before it is promoted. A change takes effect at the next switchover or failover. Default: "15s". Range: 3s to 10m. Apply mode: hot. */
   lease?: Input<string>;
-  /** Cron schedule (UTC) for failover drills, which fail over to a standby region and switch back. If unset, drills run only on demand. Apply mode: hot. */
+  /** Cron schedule (UTC) for failover drills, which fail over to a standby region and switch back. If unset, drills run only on demand. Impact: if removed, weakens disaster recovery. Apply mode: hot. */
   drillSchedule?: Input<string>;
-  /** Compares the data of both regions during a switchover, while neither accepts writes. Default: true. Apply mode: hot. */
+  /** Compares the data of both regions during a switchover, while neither accepts writes. Impact: if disabled, weakens disaster recovery. Default: true. Apply mode: hot. */
   validateData?: Input<boolean>;
   /** @deprecated Retired, and has no effect: unreplicated writes are always saved. Replacement: quorumkit regions fail-back, which undoes a failover. */
   rollback?: Input<boolean>;
@@ -1950,17 +1950,17 @@ export interface RegionsConnectivityArgs {
 
 /** Route 53 records with a health check for each region. The global stack creates them. */
 export interface RegionsDnsArgs {
-  /** DNS name that clients use. It resolves to the primary in standby mode, and to the nearest healthy region in stretched mode. Apply mode: rolling. */
+  /** DNS name that clients use. It resolves to the primary in standby mode, and to the nearest healthy region in stretched mode. Impact: if changed or removed, locks out clients that use the old name. Apply mode: rolling. */
   host: Input<string>;
-  /** Second DNS name, for reads that may be stale. It resolves to the nearest region whose data is current, even if that is a standby. Regions add it to their certificates. See also load_balancer.geographic. Apply mode: rolling. */
+  /** Second DNS name, for reads that may be stale. It resolves to the nearest region whose data is current, even if that is a standby. Regions add it to their certificates. See also load_balancer.geographic. Impact: if changed or removed, locks out clients that use the old name. Apply mode: rolling. */
   readHost?: Input<string>;
-  /** Name of the public hosted zone for the records, which must be a parent domain of host. The global stack requires zone or zone_id. Apply mode: hot. */
+  /** Name of the public hosted zone for the records, which must be a parent domain of host. The global stack requires zone or zone_id. Impact: if changed or removed, locks out clients that resolve the name in the old zone. Apply mode: hot. */
   zone?: Input<string>;
   /** Creates the hosted zone instead of looking it up. A new zone is empty, so use it only for a domain without DNS records. Default: false. Apply mode: hot. */
   createZone?: Input<boolean>;
-  /** ID of the public hosted zone for the records. If it is set, the zone is not looked up by name. Apply mode: hot. */
+  /** ID of the public hosted zone for the records. If it is set, the zone is not looked up by name. Impact: if changed or removed, locks out clients that resolve the name in the old zone. Apply mode: hot. */
   zoneId?: Input<string>;
-  /** Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies. Apply mode: hot. */
+  /** Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies. Impact: if changed, locks out clients that trust only the old CA. Apply mode: hot. */
   certificate?: Input<"kit" | "acm">;
   /** Maps the name of each region that is not on AWS to the nearest AWS region. Default: {}. Apply mode: hot. */
   nearest?: Input<Record<string, Input<string>>>;
@@ -1974,9 +1974,9 @@ export interface RegionsDnsArgs {
 
 /** The nginx load balancer in front of the nodes. Only on target compose, kubernetes or hosts. */
 export interface LoadBalancerArgs {
-  /** Deploys a load balancer in front of the nodes. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Deploys a load balancer in front of the nodes. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that use the old address. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
-  /** Type of the Kubernetes Service that clients use. Only on target compose, kubernetes or hosts. Default: "LoadBalancer". Apply mode: hot. */
+  /** Type of the Kubernetes Service that clients use. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that use the old address. Default: "LoadBalancer". Apply mode: hot. */
   serviceType?: Input<"ClusterIP" | "NodePort" | "LoadBalancer">;
   /** Container image of the load balancer. It must be on the host or in a registry that the host can reach. Only on target compose, kubernetes or hosts. Default: "quorumkit/load-balancer:0.3.0". Apply mode: rolling. */
   image?: Input<string>;
@@ -1988,21 +1988,21 @@ export interface LoadBalancerArgs {
   memberWeight?: Input<number>;
   /** Relative weight of each gateway when requests are spread across members and gateways. Only on target compose, kubernetes or hosts. Default: 1. Range: 1 to 100. Apply mode: hot. */
   gatewayWeight?: Input<number>;
-  /** Host name that clients use. If unset, any host name is accepted. Only on target compose, kubernetes or hosts. Apply mode: hot. */
+  /** Host name that clients use. If unset, any host name is accepted. Only on target compose, kubernetes or hosts. Impact: if set or changed, locks out clients that use other host names. Apply mode: hot. */
   serverName?: Input<string>;
-  /** Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit. Only on target compose, kubernetes or hosts. Default: []. Apply mode: hot. */
+  /** Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit. Only on target compose, kubernetes or hosts. Impact: if reduced, locks out clients behind those proxies, if their address is checked; if extended, weakens the checks of client addresses. Default: []. Apply mode: hot. */
   trustedProxies?: Input<Input<string>[]>;
-  /** HTTP port of the load balancer. Only on target compose, kubernetes or hosts. Default: 80. Range: 1 to 65535. Apply mode: rolling. */
+  /** HTTP port of the load balancer. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that connect to the old port. Default: 80. Range: 1 to 65535. Apply mode: rolling. */
   httpPort?: Input<number>;
-  /** HTTPS port of the load balancer. Only on target compose, kubernetes or hosts. Default: 443. Range: 1 to 65535. Apply mode: rolling. */
+  /** HTTPS port of the load balancer. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that connect to the old port. Default: 443. Range: 1 to 65535. Apply mode: rolling. */
   httpsPort?: Input<number>;
   /** Offers HTTP/2 to clients that use TLS. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
   http2?: Input<boolean>;
-  /** Maximum size of a request body (nginx client_max_body_size). Only on target compose, kubernetes or hosts. Default: "100Mi". Range: 1Ki to 1Ti. Apply mode: hot. */
+  /** Maximum size of a request body (nginx client_max_body_size). Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients that send larger requests. Default: "100Mi". Range: 1Ki to 1Ti. Apply mode: hot. */
   maxBodySize?: Input<string>;
   /** Reads the entire request before forwarding it to a node. Streamed responses are never buffered. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
   requestBuffering?: Input<boolean>;
-  /** Adds the response headers X-Frame-Options: DENY and X-Content-Type-Options: nosniff. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
+  /** Adds the response headers X-Frame-Options: DENY and X-Content-Type-Options: nosniff. Only on target compose, kubernetes or hosts. Impact: if disabled, weakens the protection of browsers. Default: true. Apply mode: hot. */
   securityHeaders?: Input<boolean>;
   healthCheck?: Input<LoadBalancerHealthCheckArgs>;
   adaptive?: Input<LoadBalancerAdaptiveArgs>;
@@ -2010,7 +2010,7 @@ export interface LoadBalancerArgs {
   rateLimits?: Input<LoadBalancerRateLimitsArgs>;
   connections?: Input<LoadBalancerConnectionsArgs>;
   tls?: Input<LoadBalancerTlsArgs>;
-  /** Redirects HTTP to HTTPS if TLS is enabled. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
+  /** Redirects HTTP to HTTPS if TLS is enabled. Only on target compose, kubernetes or hosts. Impact: if enabled, locks out clients that use plain HTTP; if disabled, weakens TLS. Default: true. Apply mode: hot. */
   redirectHttp?: Input<boolean>;
   cache?: Input<LoadBalancerCacheArgs>;
   access?: Input<LoadBalancerAccessArgs>;
@@ -2061,7 +2061,7 @@ export interface LoadBalancerTimeoutsArgs {
 
 /** Rate limits per client address and per credential. */
 export interface LoadBalancerRateLimitsArgs {
-  /** Enables the load balancer's rate limits. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
+  /** Enables the load balancer's rate limits. Only on target compose, kubernetes or hosts. Impact: if disabled, weakens the protection against overload. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Shared memory for tracking client addresses. 1 MiB holds about 16,000 addresses. Only on target compose, kubernetes or hosts. Default: "10Mi". Range: 1Mi to 1Gi. Apply mode: hot. */
   zoneSize?: Input<string>;
@@ -2114,17 +2114,17 @@ export interface LoadBalancerConnectionsArgs {
 
 /** HTTPS for clients, with the ciphers in security.tls. */
 export interface LoadBalancerTlsArgs {
-  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose, kubernetes or hosts. Default: false. Apply mode: rolling. */
+  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose, kubernetes or hosts. Impact: if enabled, locks out clients that use plain HTTP; if disabled, locks out clients that use HTTPS; if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
   enabled?: Input<boolean>;
-  /** Path of the PEM certificate, including any intermediate certificates. Only on target compose, kubernetes or hosts. Apply mode: rolling. */
+  /** Path of the PEM certificate, including any intermediate certificates. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that do not trust the new certificate. Apply mode: rolling. */
   certFile?: Input<string>;
   /** Path of the certificate's PEM private key. Only on target compose, kubernetes or hosts. Apply mode: rolling. */
   keyFile?: Input<string>;
-  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Only on target compose, kubernetes or hosts. Apply mode: rolling. */
+  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients whose certificate only the old CA has signed. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Only on target compose, kubernetes or hosts. Default: false. Apply mode: rolling. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Only on target compose, kubernetes or hosts. Impact: if enabled, locks out clients without a certificate; if disabled, weakens the authentication of peers. Default: false. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Only on target compose, kubernetes or hosts. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Only on target compose, kubernetes or hosts. Impact: if changed towards `TLSv1.3`, locks out clients that support only TLS 1.2; if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -2146,11 +2146,11 @@ export interface LoadBalancerCacheArgs {
 
 /** Restricts access to admin paths and metrics through the load balancer. */
 export interface LoadBalancerAccessArgs {
-  /** Networks that may reach admin paths. If empty, all networks may. A credential is always required. Only on target compose, kubernetes or hosts. Default: []. Apply mode: hot. */
+  /** Networks that may reach admin paths. If empty, all networks may. A credential is always required. Only on target compose, kubernetes or hosts. Impact: if narrowed, locks out administrators in other networks; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   adminNetworks?: Input<Input<string>[]>;
-  /** Path of an htpasswd file. If set, admin paths require basic authentication in addition to the node's credential. Only on target compose, kubernetes or hosts. Apply mode: hot. */
+  /** Path of an htpasswd file. If set, admin paths require basic authentication in addition to the node's credential. Only on target compose, kubernetes or hosts. Impact: if set or changed, locks out administrators without a password in that file; if removed, weakens authentication. Apply mode: hot. */
   adminPasswordFile?: Input<string>;
-  /** Networks that may read /metrics. If empty, the load balancer does not serve /metrics. Only on target compose, kubernetes or hosts. Default: []. Apply mode: hot. */
+  /** Networks that may read /metrics. If empty, the load balancer does not serve /metrics. Only on target compose, kubernetes or hosts. Impact: if reduced, locks out monitoring in those networks; if extended, weakens network isolation. Default: []. Apply mode: hot. */
   metricsNetworks?: Input<Input<string>[]>;
 }
 
@@ -2182,7 +2182,7 @@ export interface ObservabilityArgs {
 
 /** The bundled Prometheus. See also monitoring.scrape_interval and monitoring.metrics_retention. */
 export interface ObservabilityPrometheusArgs {
-  /** Deploys Prometheus with the cluster. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Deploys Prometheus with the cluster. Only on target compose, kubernetes or hosts. Impact: if disabled, weakens alerting. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
   /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose, kubernetes or hosts. Default: "prom/prometheus:v3.13.5". Apply mode: rolling. */
   image?: Input<string>;
@@ -2194,7 +2194,7 @@ export interface ObservabilityPrometheusArgs {
 export interface ObservabilityAlertsArgs {
   thresholds?: Input<ObservabilityAlertsThresholdsArgs>;
   objectives?: Input<ObservabilityAlertsObjectivesArgs>;
-  /** Custom alert rules. They are validated in the preview, and routed like the built-in alerts. Only on target compose, kubernetes or hosts. Default: []. Apply mode: hot. Must not be an Output on: kubernetes. */
+  /** Custom alert rules. They are validated in the preview, and routed like the built-in alerts. Only on target compose, kubernetes or hosts. Impact: if an entry is removed, weakens alerting. Default: []. Apply mode: hot. Must not be an Output on: kubernetes. */
   rules?: Input<Input<ObservabilityAlertsRulesItemArgs>[]>;
   /** URL of your copy of docs/runbooks, in a Git host or on the docs site. The runbook_url of each alert and the links in dashboards append the name of the alert and .md to it. Defaults to the runbooks in quorumkit's repository. Only on target compose, kubernetes or hosts. Apply mode: hot. */
   runbookBaseUrl?: Input<string>;
@@ -2266,7 +2266,7 @@ export interface ObservabilityAlertsRulesItemArgs {
 
 /** The bundled Alertmanager, which groups alerts and sends notifications. */
 export interface ObservabilityAlertmanagerArgs {
-  /** Deploys Alertmanager if Prometheus and alerting are enabled. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Deploys Alertmanager if Prometheus and alerting are enabled. Only on target compose, kubernetes or hosts. Impact: if disabled, weakens alerting. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
   /** Container image of Alertmanager. It must be on the host or in a registry that the host can reach. Only on target compose, kubernetes or hosts. Default: "prom/alertmanager:v0.35.0". Apply mode: rolling. */
   image?: Input<string>;
@@ -2282,9 +2282,9 @@ export interface ObservabilityAlertmanagerArgs {
   repeatInterval?: Input<string>;
   /** Enables inhibition rules: a critical alert suppresses related warnings, and a lost quorum suppresses the alerts of the cluster's nodes. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
   inhibition?: Input<boolean>;
-  /** Destinations for alert notifications. If empty, alerts are visible only in Alertmanager. Only on target compose, kubernetes or hosts. Default: []. Apply mode: hot. */
+  /** Destinations for alert notifications. If empty, alerts are visible only in Alertmanager. Only on target compose, kubernetes or hosts. Impact: if an entry is removed, weakens alerting. Default: []. Apply mode: hot. */
   receivers?: Input<Input<ObservabilityAlertmanagerReceiversItemArgs>[]>;
-  /** URL of a dead man's switch. Alertmanager calls it continually, and the service behind it must alert you if the calls stop. Only on target compose, kubernetes or hosts. Apply mode: hot. Secret. */
+  /** URL of a dead man's switch. Alertmanager calls it continually, and the service behind it must alert you if the calls stop. Only on target compose, kubernetes or hosts. Impact: if removed, weakens alerting. Apply mode: hot. Secret. */
   watchdogUrl?: Input<string>;
 }
 
@@ -2292,7 +2292,7 @@ export interface ObservabilityAlertmanagerArgs {
 export interface ObservabilityAlertmanagerReceiversItemArgs {
   /** Name of the receiver. Only on target compose, kubernetes or hosts. Apply mode: hot. */
   name: Input<string>;
-  /** Severities of the alerts that are sent to this receiver. Only on target compose, kubernetes or hosts. Default: ["critical","warning"]. Apply mode: hot. */
+  /** Severities of the alerts that are sent to this receiver. Only on target compose, kubernetes or hosts. Impact: if reduced, weakens alerting. Default: ["critical","warning"]. Apply mode: hot. */
   severities?: Input<Input<"critical" | "warning" | "info">[]>;
   /** Type of the receiver. `webhook` and `slack` require url, and `pagerduty` requires key. Only on target compose, kubernetes or hosts. Default: "webhook". Apply mode: hot. */
   type?: Input<"webhook" | "slack" | "pagerduty">;

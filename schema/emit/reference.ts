@@ -39,7 +39,8 @@ function optionTable(options: readonly OptionNode[]): string {
   const rows = options.map((option) => [
     `\`${optionName(option)}\``,
     defaultText(option),
-    `${describeOption(option.details, bold)} ${factsText(option)}`,
+    // The facts include the impact.
+    `${describeOption({ ...option.details, impact: "none" }, bold)} ${factsText(option)}`,
   ]);
   return table(["Option", "Default", "Description"], rows);
 }

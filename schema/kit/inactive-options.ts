@@ -2,6 +2,7 @@
 import * as z from "zod";
 import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
+import { describeImpact, toImpacts } from "./impact.ts";
 import { isMap } from "./maps.ts";
 import { wirePath } from "./naming.ts";
 import type { Restrictions, Retirement, OptionDetails, TargetKind } from "./option.ts";
@@ -19,19 +20,22 @@ import {
   unwrap,
 } from "./walk.ts";
 
-type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked">;
+type Described = Restrictions &
+  Pick<OptionDetails, "description" | "onlyChecked"> &
+  Partial<Pick<OptionDetails, "impact">>;
 
 const joinAlternatives = (names: readonly string[]): string => names.join(", ").replace(/, (?=[^,]*$)/, " or ");
 
 /** Returns the description of an option or section with its status notes, which `emphasize` may format. */
 export function describeOption(
-  { description, retired, onlyOn, onlyChecked }: Described,
+  { description, retired, onlyOn, onlyChecked, impact = "none" }: Described,
   emphasize = (mark: string) => mark,
 ): string {
   if (retired !== undefined) return describeRetirement(retired);
   const notes = [
     onlyOn && `Only on target ${joinAlternatives(toTargetList(onlyOn))}.`,
     onlyOn === undefined && onlyChecked && "Used only for validation.",
+    toImpacts(impact).length > 0 && `Impact: ${describeImpact(impact)}.`,
   ];
   return [description, ...notes.flatMap((note) => (note ? [emphasize(note)] : []))].join(" ");
 }

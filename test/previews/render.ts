@@ -7,7 +7,10 @@ import { run } from "../support/command.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
 // The recorded comment ends with a footer that has the test's dummy commit IDs.
-const comment = readFileSync(join(import.meta.dirname, "comments", "port.md"), "utf8").replace(/^Commit a{10}.*/ms, "");
+const comment = readFileSync(join(import.meta.dirname, "comments", "rolling.md"), "utf8").replace(
+  /^Commit a{10}.*/ms,
+  "",
+);
 const image = join(import.meta.dirname, "../../docs/images/pull-request.png");
 const style = `
   body { margin: 0; padding: 16px; font: 14px/1.5 "Liberation Sans", sans-serif; color: #1f2328; }

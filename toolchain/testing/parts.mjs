@@ -73,6 +73,8 @@ export const parts = {
     debian: ["nginx"],
   },
   workloads: {},
+  // Generated options name arbitrary hosts, which a node must not be able to reach.
+  impacts: { debian: ["iproute2"], ownNetwork: true },
   procedures: {
     needs: ["pulumi", "etcd", "weaviate", "versitygw"],
     debian: ["curl", "iproute2"],

@@ -135,7 +135,7 @@ const alias = section(
         "Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one.",
       example: ["llama3.1:8b", "meta-llama/Llama-3.1-8B-Instruct"],
       apply: "hot",
-      impact: "none",
+      impact: locksOut(reduced(), "clients that cannot use the remaining models"),
     }),
   },
 );
