@@ -1,3 +1,4 @@
+// oxlint-disable typescript/no-deprecated -- deletesData must keep working.
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { test } from "node:test";

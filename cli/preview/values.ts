@@ -31,14 +31,18 @@ const maxListLength = 80;
 /** Formats values in file format as JSON. A changed field of a list entry has its own row: `cluster.peers.eu-2.port`. */
 export function describeChange(option: string, before: unknown, after: unknown): Row[] {
   const rows = compare(findSchema(option), option, before, after);
-  return rows.length > 0 ? rows : [{ option, before: "(the same entries)", after: "(in a different order)" }];
+  if (rows.length > 0) return rows;
+  const isReordered = toList(after).length > 1;
+  if (isReordered) return [{ option, before: "(the same entries)", after: "(in a different order)" }];
+  return [{ option, before: formatEmpty(before), after: formatEmpty(after) }];
 }
 
 /** Describes a list that the node's resource hides because it has secrets. Undefined for any other option. */
 export function describeSecretList(option: string, specs: readonly ClusterSpec[] | undefined): Row[] | undefined {
   const schema = findSchema(option);
-  if (specs === undefined || schema === undefined || typeOf(schema) !== "list of section") return undefined;
+  if (schema === undefined || typeOf(schema) !== "list of section") return undefined;
   if (!listOptions(schema).some(({ details }) => details.secret === true)) return undefined;
+  if (specs === undefined) return [{ option, before: "(not compared)", after: "(changed)" }];
   const [before, after] = specs.map((spec) => toWire(schema, valueAt(spec, option.split(".").map(camelCase))));
   const rows = compare(schema, option, before, after);
   return rows.length > 0 ? rows : [{ option, before: "(the same entries)", after: "(with a new secret or order)" }];
@@ -94,6 +98,11 @@ function describeItems(option: string, removed: readonly string[], added: readon
     ...removed.map((name) => ({ option, before: `with ${name}`, after: `without ${name}` })),
     ...added.map((name) => ({ option, before: `without ${name}`, after: `with ${name}` })),
   ];
+}
+
+/** For a list or map without any difference in its entries. Prints no value, which could be an entry with a secret. */
+function formatEmpty(value: unknown): string {
+  return value === undefined ? "(none)" : "(empty)";
 }
 
 function formatValue(value: unknown, isSecret: boolean): string {

@@ -104,6 +104,7 @@ function toDeletesData({ impact }: Pick<OptionDetails, "impact">): Pick<OptionDe
   const deletion = toImpacts(impact).find(({ effect }) => effect.startsWith("deletes "));
   if (deletion === undefined) return {};
   const when = (["lowered", "enabled", "reduced"] as const).find((label) => deletion.when.label.startsWith(label));
+  // oxlint-disable-next-line typescript/no-deprecated -- Programs of earlier releases read it.
   return { deletesData: { when: when ?? "changed", what: deletion.effect.replace("deletes ", "") } };
 }
 

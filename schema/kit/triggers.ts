@@ -119,9 +119,8 @@ type EntryFilter = (entry: unknown, change: OptionChange) => boolean;
 function entryTrigger(side: "added" | "removed", participle: string, matters: EntryFilter): Trigger {
   const describe = (change: OptionChange): string | undefined => {
     const { before, after, entries } = change;
-    const names = diffEntries(before, after, entries)
-      [side].filter((entry) => matters(entry, change))
-      .map((entry) => getEntryName(entry, entries));
+    const affected = diffEntries(before, after, entries)[side];
+    const names = affected.filter((entry) => matters(entry, change)).map((entry) => getEntryName(entry, entries));
     if (names.length === 0) return undefined;
     const [ending, verb] = names.length === 1 ? ["", "is"] : ["s", "are"];
     return `The ${entries?.noun ?? "item"}${ending} ${quote(names)} ${verb} ${participle}`;

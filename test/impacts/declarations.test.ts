@@ -56,7 +56,7 @@ async function checkSharedClients({ node, app }: Clients): Promise<void> {
 }
 
 function formatChange({ path, value }: SpecChange): string {
-  return `${path.join(".")}: ${JSON.stringify(value) ?? "(removed)"}`;
+  return `${path.join(".")}: ${value === undefined ? "(removed)" : JSON.stringify(value)}`;
 }
 
 for (const [index, [system, scenario]] of Object.entries(scenarios).entries()) {

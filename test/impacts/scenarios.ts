@@ -103,7 +103,9 @@ const grape: Scenario = {
       await succeed(app, "GET", `/api/v1/documents/note${count - 1}`);
     };
   },
-  maintain: async ({ admin }) => void (await succeed(admin, "POST", "/admin/cluster/repair", {})),
+  async maintain({ admin }) {
+    await succeed(admin, "POST", "/admin/cluster/repair", {});
+  },
 };
 
 const artifacts = "/api/v1/artifacts";

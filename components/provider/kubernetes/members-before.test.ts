@@ -253,7 +253,7 @@ describe("preview", () => {
 });
 
 test("the join token is secret, and delete removes all the members' files", async () => {
-  assert.deepEqual(handler.secrets, ["joinToken"]);
+  assert.deepEqual(handler.secrets, ["joinToken", "secretConfig"]);
   const folder = "/api/v1/namespaces/default";
   const items = [{ metadata: { name: "orders-config" } }, { metadata: { name: "orders-config-0123456789" } }];
   kubernetes.objects.set(`${folder}/configmaps`, { items });
