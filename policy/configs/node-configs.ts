@@ -119,7 +119,7 @@ export function getResourceConfig({ type, urn, name, parent, props }: Resource):
   if (!type.startsWith("quorumkit:") || !isMap(config) || !("system" in config)) return undefined;
   const values = isMap(secretConfig) ? layer(config, secretConfig) : config;
   const { wire, unknown } = withoutUnknown(values);
-  // On Kubernetes this resource has no secrets, although a multi-region node requires them.
+  // On Kubernetes this resource may lack secrets that a multi-region node requires.
   const secretsAreSeparate = type.startsWith("quorumkit:kubernetes:") && "multi_region" in config;
   return {
     node: stringAt(config, "node", "id") ?? name,

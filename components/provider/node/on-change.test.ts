@@ -54,3 +54,16 @@ test("warns about a change that deletes data while secrets are unknown, and abou
     "warning: the node's options are known only during the update, which may reject them or delete data",
   ]);
 });
+
+test("warns about a replaced key without its value, and about no key while the secrets are unknown", async () => {
+  const withKey = (key: string) => ({
+    ...node(),
+    secretConfig: { security: { api_keys: [{ name: "ci", key, permissions: ["read"] }] } },
+  });
+  const logged: string[] = [];
+  await onChange(withKey("old-0123456789abcdef"), withKey("new-0123456789abcdef"), [], logged);
+  await onChange(withKey("old-0123456789abcdef"), node(), ["secretConfig"], logged);
+  assert.deepEqual(logged, [
+    "warning: this change revokes access: `key` of the key `ci` is changed or removed, which locks out clients that use the old key.",
+  ]);
+});
