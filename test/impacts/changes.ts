@@ -26,13 +26,16 @@ export interface SpecChange {
 const externalOption = /^backup\.(?:storage|copies)|^inference\.backends$|(?:url|endpoint|registry|file|directory)$/;
 const externalValue = /:\/\/|"\/|"registry":/;
 
+/** The test waits for each sweep, and its timer does not follow the test's clock. */
+const pacingOption = "tasks.sweep_interval";
+
 /** Returns several values for each hot option in `sections`, in random order. */
 export function generateChanges(spec: object, sections: readonly string[], random: Random): SpecChange[] {
   const changes = listOptions(nodeConfigSchema).flatMap((option) => {
     const { apply, retired } = option.details;
     const path = option.path.map(snakeCase);
     if (apply !== "hot" || retired !== undefined || !sections.includes(path[0] ?? "")) return [];
-    if (externalOption.test(path.join("."))) return [];
+    if (externalOption.test(path.join(".")) || path.join(".") === pacingOption) return [];
     return expand(spec, path).flatMap((actual) => listChanges(option, actual, valueAt(spec, actual), random));
   });
   return random.shuffle(changes.filter(({ value = null }) => !externalValue.test(JSON.stringify(value))));
