@@ -524,7 +524,7 @@ export interface ConsensusTlsArgs {
 
 /** Retries, circuit breakers, predictive detection, self-healing and redundancy. */
 export interface FaultToleranceArgs {
-  /** Enables fault tolerance. If false, all features in this section are disabled. Impact: if disabled, weakens fault tolerance. Default: true. Apply mode: hot. */
+  /** Enables predictive detection, self-healing, performance tracking and config adaptation. Impact: if disabled, weakens fault tolerance. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Maximum number of retries of a failed foreground operation, such as a client request. It also limits consecutive healing attempts. Default: 3. Range: 1 to 10. Unit: attempts. Apply mode: hot. */
   retryAttempts?: Input<number>;

@@ -161,7 +161,7 @@ export const faultTolerance = section(
   },
   {
     enabled: toggle(
-      "Enables fault tolerance. If false, all features in this section are disabled.",
+      "Enables predictive detection, self-healing, performance tracking and config adaptation.",
       weakens(disabled, "fault tolerance"),
     ),
     retryAttempts: option(z.int().min(1).max(10).default(3), {
