@@ -56,7 +56,9 @@ export function vectorSettings(config: NodeConfig) {
     },
     search: { ef: efSearch, timeout: parseDuration(search.timeout), maxResults: search.maxResults },
     /** Null if results are not cached. */
-    resultCache: resultCacheBytes > 0 ? { bytes: resultCacheBytes, ttl: parseDuration(cache.queryTtl) } : null,
+    // The cache accepts only whole milliseconds.
+    resultCache:
+      resultCacheBytes > 0 ? { bytes: resultCacheBytes, ttl: Math.round(parseDuration(cache.queryTtl)) } : null,
     index: {
       shape: index.type === "flat" ? null : { m, efConstruction, binary: index.quantization === "binary" },
       rebuildThreshold: index.rebuildThreshold,
