@@ -385,7 +385,7 @@ export interface ApiArgs {
   trustedProxies?: Input<Input<string>[]>;
   /** Maximum size of a request body. Streamed uploads of artifacts and models have separate limits. Impact: if lowered, locks out clients that send larger requests. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: rolling. */
   bodyLimit?: Input<string>;
-  /** Timeout for receiving a request and responding to it. It does not apply to event streams. Default: "60s". Range: 1s to 1h. Apply mode: rolling. */
+  /** Timeout for receiving a request and responding to it. It does not apply to event streams. Impact: if lowered, locks out clients whose requests take longer. Default: "60s". Range: 1s to 1h. Apply mode: rolling. */
   requestTimeout?: Input<string>;
   /** How long an idle client connection stays open. It should exceed the load balancer's keep-alive timeout. Default: "72s". Range: 1s to 1h. Apply mode: rolling. */
   keepAliveTimeout?: Input<string>;
@@ -1126,11 +1126,11 @@ export interface GcArgs {
 
 /** The workload of system coordinator: a replicated queue of tasks that workers claim, run and complete. */
 export interface TasksArgs {
-  /** Time without a heartbeat after which a claim expires and the task is retried, unless the claim sets its own lease. Cluster downtime does not count. Default: "30s". Range: 1s to 1h. Apply mode: hot. */
+  /** Time without a heartbeat after which a claim expires and the task is retried, unless the claim sets its own lease. Cluster downtime does not count. Impact: if lowered, locks out workers that send heartbeats less often. Default: "30s". Range: 1s to 1h. Apply mode: hot. */
   heartbeatTimeout?: Input<string>;
   /** How often the cluster checks for expired claims, missed deadlines and due retries. Default: "1s". Range: 100ms to 1m. Apply mode: hot. */
   sweepInterval?: Input<string>;
-  /** Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Range: 1s to 365d. Apply mode: hot. */
+  /** Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Impact: if lowered, locks out clients whose tasks take longer. Range: 1s to 365d. Apply mode: hot. */
   defaultDeadline?: Input<string>;
   /** Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After. Impact: if lowered, locks out submitters while more tasks are queued. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
   maxQueued?: Input<number>;
@@ -1203,9 +1203,9 @@ export interface InferenceArgs {
   scheduling?: Input<"model_affinity" | "least_loaded" | "round_robin">;
   affinity?: Input<InferenceAffinityArgs>;
   latency?: Input<InferenceLatencyArgs>;
-  /** Timeout of an inference request, including the entire response. Default: "10m". Range: 1s to 24h. Apply mode: hot. */
+  /** Timeout of an inference request, including the entire response. Impact: if lowered, locks out clients whose requests take longer. Default: "10m". Range: 1s to 24h. Apply mode: hot. */
   requestTimeout?: Input<string>;
-  /** Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects. Default: "6m". Range: 1s to 1h. Apply mode: hot. */
+  /** Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects. Impact: if lowered, locks out clients whose requests take longer. Default: "6m". Range: 1s to 1h. Apply mode: hot. */
   firstTokenTimeout?: Input<string>;
   /** How long the model servers that quorumkit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE). A request can override it. Default: "5m". Range: 0s to 24h. Apply mode: rolling. */
   keepAlive?: Input<string>;
@@ -1441,7 +1441,7 @@ export interface VectorsIndexHnswArgs {
 export interface VectorsSearchArgs {
   /** Maximum threads for concurrent graph searches. The default is the number of cores minus one, and at most 8. Weaviate uses all cores. Range: 1 to 256. Unit: threads. Apply mode: hot. */
   threads?: Input<number>;
-  /** Timeout of a search. `api.request_timeout` applies too. Default: "10s". Range: 10ms to 10m. Apply mode: hot. */
+  /** Timeout of a search. `api.request_timeout` applies too. Impact: if lowered, locks out clients whose requests take longer. Default: "10s". Range: 10ms to 10m. Apply mode: hot. */
   timeout?: Input<string>;
   /** Maximum of `offset` plus `top_k` in a search. Impact: if lowered, locks out clients that request more results. Default: 1000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
   maxResults?: Input<number>;
@@ -1459,7 +1459,7 @@ export interface VectorsEmbeddingArgs {
   caCertificate?: Input<string>;
   /** Maximum number of texts in one request to the endpoint. Default: 32. Range: 1 to 2048. Unit: documents. Apply mode: hot. */
   batchSize?: Input<number>;
-  /** Timeout of one request to the embedding endpoint. A request that gets 429 or 5xx is retried up to four times. Default: "1m". Range: 100ms to 10m. Apply mode: hot. */
+  /** Timeout of one request to the embedding endpoint. A request that gets 429 or 5xx is retried up to four times. Impact: if lowered, locks out clients whose requests take longer. Default: "1m". Range: 100ms to 10m. Apply mode: hot. */
   timeout?: Input<string>;
 }
 
@@ -2021,7 +2021,7 @@ export interface LoadBalancerArgs {
 export interface LoadBalancerHealthCheckArgs {
   /** How often the load balancer checks whether each node is ready and whether it is the leader. Only on target compose, kubernetes or hosts. Default: "500ms". Range: 50ms to 10m. Apply mode: hot. */
   interval?: Input<string>;
-  /** Timeout of one health check. Only on target compose, kubernetes or hosts. Default: "500ms". Range: 100ms to 24h. Apply mode: hot. */
+  /** Timeout of one health check. Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients whose requests take longer. Default: "500ms". Range: 100ms to 24h. Apply mode: hot. */
   timeout?: Input<string>;
   /** Consecutive failures after which a node stops receiving requests (nginx max_fails). Only on target compose, kubernetes or hosts. Default: 3. Range: 1 to 100. Unit: failures. Apply mode: hot. */
   failureThreshold?: Input<number>;
@@ -2047,15 +2047,15 @@ export interface LoadBalancerAdaptiveArgs {
 
 /** Timeouts for requests from the load balancer to a node. */
 export interface LoadBalancerTimeoutsArgs {
-  /** Timeout for connecting to a node. Only on target compose, kubernetes or hosts. Default: "5s". Range: 100ms to 24h. Apply mode: hot. */
+  /** Timeout for connecting to a node. Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients whose requests take longer. Default: "5s". Range: 100ms to 24h. Apply mode: hot. */
   connect?: Input<string>;
-  /** Timeout between two writes while a request is sent to a node. Only on target compose, kubernetes or hosts. Default: "60s". Range: 100ms to 24h. Apply mode: hot. */
+  /** Timeout between two writes while a request is sent to a node. Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients whose requests take longer. Default: "60s". Range: 100ms to 24h. Apply mode: hot. */
   send?: Input<string>;
-  /** Timeout between two reads of a node's response. Only on target compose, kubernetes or hosts. Default: "60s". Range: 100ms to 24h. Apply mode: hot. */
+  /** Timeout between two reads of a node's response. Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients whose requests take longer. Default: "60s". Range: 100ms to 24h. Apply mode: hot. */
   read?: Input<string>;
-  /** Send and read timeout for search requests. Only on target compose, kubernetes or hosts. Default: "30s". Range: 100ms to 24h. Apply mode: hot. */
+  /** Send and read timeout for search requests. Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients whose requests take longer. Default: "30s". Range: 100ms to 24h. Apply mode: hot. */
   search?: Input<string>;
-  /** Send and read timeout for inference requests, artifact uploads and vector ingestion. It must allow for loading a model. Only on target compose, kubernetes or hosts. Default: "10m". Range: 100ms to 24h. Apply mode: hot. */
+  /** Send and read timeout for inference requests, artifact uploads and vector ingestion. It must allow for loading a model. Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients whose requests take longer. Default: "10m". Range: 100ms to 24h. Apply mode: hot. */
   inference?: Input<string>;
 }
 

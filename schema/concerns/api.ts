@@ -8,7 +8,17 @@ import { cidr, port } from "../kit/string-formats.ts";
 import { tls } from "./tls.ts";
 import { coversNetwork } from "../kit/covers.ts";
 import { locksOut, weakens, type Trigger } from "../kit/impact.ts";
-import { changed, extended, movedTowards, onlyIf, reduced, sizeLowered, when, whileOn } from "../kit/triggers.ts";
+import {
+  changed,
+  extended,
+  lowered,
+  movedTowards,
+  onlyIf,
+  reduced,
+  sizeLowered,
+  when,
+  whileOn,
+} from "../kit/triggers.ts";
 import { addressExposed, addressMoved, facingClients, filtersAddresses, hostsNarrowed } from "./access-triggers.ts";
 
 const direct = (trigger: Trigger): Trigger => facingClients("api", trigger);
@@ -98,7 +108,7 @@ export const api = section(
     requestTimeout: option(duration({ min: "1s", max: "1h" }).default("60s"), {
       description: "Timeout for receiving a request and responding to it. It does not apply to event streams.",
       apply: "rolling",
-      impact: "none",
+      impact: locksOut(lowered, "clients whose requests take longer"),
     }),
     keepAliveTimeout: option(duration({ min: "1s", max: "1h" }).default("72s"), {
       description:

@@ -16,6 +16,7 @@ import {
   disabled,
   enabled,
   extended,
+  lowered,
   narrowed,
   onlyIf,
   reduced,
@@ -35,7 +36,11 @@ const weight = (role: string) =>
     impact: "none",
   });
 const timeout = (defaultValue: string, description: string) =>
-  option(duration({ min: "100ms", max: "24h" }).default(defaultValue), { description, apply: "hot", impact: "none" });
+  option(duration({ min: "100ms", max: "24h" }).default(defaultValue), {
+    description,
+    apply: "hot",
+    impact: locksOut(lowered, "clients whose requests take longer"),
+  });
 const rate = (title: string, rates: { requests: number; burst: number }) =>
   section(
     { title, description: "Rate limit for one client. Excess requests get status 429." },

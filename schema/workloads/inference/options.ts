@@ -405,13 +405,13 @@ export const inference = section(
     requestTimeout: option(duration({ min: "1s", max: "24h" }).default("10m"), {
       description: "Timeout of an inference request, including the entire response.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(lowered, "clients whose requests take longer"),
     }),
     firstTokenTimeout: option(duration({ min: "1s", max: "1h" }).default("6m"), {
       description:
         "Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(lowered, "clients whose requests take longer"),
     }),
     keepAlive: option(duration({ min: "0s", max: "24h" }).default("5m"), {
       description:

@@ -125,7 +125,7 @@ export const tasks = section(
       description:
         "Time without a heartbeat after which a claim expires and the task is retried, unless the claim sets its own lease. Cluster downtime does not count.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(lowered, "workers that send heartbeats less often"),
     }),
     sweepInterval: option(duration({ min: "100ms", max: "1m" }).default("1s"), {
       description: "How often the cluster checks for expired claims, missed deadlines and due retries.",
@@ -137,7 +137,7 @@ export const tasks = section(
         "Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline.",
       example: "1h",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(lowered, "clients whose tasks take longer"),
     }),
     maxQueued: option(z.int().min(1).max(10_000_000).default(100_000), {
       description:

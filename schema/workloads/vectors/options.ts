@@ -215,7 +215,7 @@ const search = section(
     timeout: option(duration({ min: "10ms", max: "10m" }).default("10s"), {
       description: "Timeout of a search. `api.request_timeout` applies too.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(lowered, "clients whose requests take longer"),
     }),
     maxResults: option(z.int().min(1).max(10_000).default(1_000), {
       description: "Maximum of `offset` plus `top_k` in a search.",
@@ -268,7 +268,7 @@ const embedding = section(
       description:
         "Timeout of one request to the embedding endpoint. A request that gets 429 or 5xx is retried up to four times.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(lowered, "clients whose requests take longer"),
     }),
   },
 );
