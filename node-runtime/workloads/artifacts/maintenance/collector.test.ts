@@ -14,7 +14,7 @@ test("scheduled garbage collection waits for the end of the deletion pause", asy
   for (const tag of ["kept", "old"]) await client.pushImage("app", tag);
   skipHours(48);
   const { mock } = t.mock.method(DeletionPause.prototype, "isActive");
-  await until("two collections were due", 30_000, () => mock.callCount() >= 2);
+  await until("two collections were due", 30_000, () => Promise.resolve(mock.callCount() >= 2));
   assert.deepEqual(await listTags("app"), ["kept", "old"]);
 
   await client.expect(200, "POST", `${deletionPausePath}/resume`);
