@@ -9,6 +9,7 @@ import {
   rmSync,
   symlinkSync,
 } from "node:fs";
+import http from "node:http";
 import { join } from "node:path";
 import { Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -29,6 +30,22 @@ function describeFetchError(error) {
 }
 
 /**
+ * Fetches through the proxy in HTTPS_PROXY or HTTP_PROXY, unless NO_PROXY lists the host. `fetch` selects its dispatcher before it
+ * returns, so the process's other requests, such as the provider's requests to nodes, stay direct.
+ * @param {string} url
+ * @param {AbortSignal} signal
+ */
+function fetchThroughProxy(url, signal) {
+  // The installer also runs on releases of Node.js that lack this function.
+  const restore = "setGlobalProxyFromEnv" in http ? http.setGlobalProxyFromEnv() : undefined;
+  try {
+    return fetch(url, { signal });
+  } finally {
+    restore?.();
+  }
+}
+
+/**
  * @param {string} url
  * @param {(response: Response, resetTimeout: () => void) => Promise<void>} read
  */
@@ -37,7 +54,7 @@ async function get(url, read) {
   const onTimeout = () => controller.abort(new Error(`no response for ${idleTimeoutMs / 1000} s`));
   const timer = setTimeout(onTimeout, idleTimeoutMs);
   try {
-    const response = await fetch(url, { signal: controller.signal });
+    const response = await fetchThroughProxy(url, controller.signal);
     if (!response.ok) throw new Error(`the server returned ${response.status} ${response.statusText}`);
     await read(response, () => timer.refresh());
   } catch (error) {

@@ -3,7 +3,10 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createServer } from "node:http";
+import { connect } from "node:net";
 import { join } from "node:path";
+import process from "node:process";
+import { pipeline } from "node:stream";
 import { test } from "node:test";
 import { findChecksum, downloadRelease } from "./download.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
@@ -26,6 +29,8 @@ async function serve(context, checksums, files = pulumiFiles) {
     [`/${archive}`]: content,
   });
   const server = createServer((request, response) => {
+    if (request.url === "/moved")
+      return void response.writeHead(302, { connection: "close", location: `/${archive}` }).end();
     const body = bodies[request.url ?? ""];
     response
       .writeHead(body === undefined ? 404 : 200, { connection: "close", "content-length": body?.length ?? 0 })
@@ -105,4 +110,32 @@ test("accepts a checksum file with a single bare checksum", () => {
   assert.equal(findChecksum(sum, "kubelet"), sum);
   assert.equal(findChecksum(`${sum}\n`, "kubelet"), sum);
   assert.equal(findChecksum(`${sum}\n${sum}\n`, "kubelet"), undefined);
+});
+
+test("downloads through the proxy of the environment, unless NO_PROXY lists the host", async (context) => {
+  const served = await serve(context, (sha256) => `${sha256}  ${archive}\n`);
+  const release = { ...served, url: new URL("/moved", served.url).href };
+  const origin = new URL(release.url);
+  /** @type {(string | undefined)[]} */
+  const tunnels = [];
+  const proxy = createServer().on("connect", (request, client) => {
+    tunnels.push(request.url);
+    client.write("HTTP/1.1 200 Connection established\r\n\r\n");
+    pipeline(client, connect(Number(origin.port), origin.hostname), client, () => undefined);
+  });
+  context.after(() => proxy.close());
+  await new Promise((resolve) => proxy.listen(0, "127.0.0.1", () => resolve(undefined)));
+  const { port } = /** @type {import("node:net").AddressInfo} */ (proxy.address());
+  const environment = { PATH: process.env["PATH"], HTTP_PROXY: `http://127.0.0.1:${port}`, NO_PROXY: "" };
+  context.mock.property(process, "env", environment);
+
+  const download = downloadRelease(release, temporaryFolder(context), () => undefined);
+  // A request of other code must stay direct, even during a download.
+  await (await fetch(release.checksumsUrl)).text();
+  await download;
+  assert.deepEqual(tunnels, [origin.host, origin.host, origin.host], "the checksums, the redirect and the archive");
+
+  environment.NO_PROXY = origin.hostname;
+  await downloadRelease(release, temporaryFolder(context), () => undefined);
+  assert.equal(tunnels.length, 3);
 });
