@@ -35,7 +35,7 @@ export const configFileName = "node.yaml";
 /** A script in a node's config directory that runs `quorumkit-node` as the unit does. */
 export const commandFile = "quorumkit-node";
 
-/** The setting that identifies the options of a member's unit, so that a rollout can tell which members will restart. */
+/** The setting that identifies the options of a unit that need a restart. A rollout reads it to tell which members will restart. */
 export const revisionSetting = "X-Revision";
 
 export function getNodeBinary(target: { nodeBinary?: string | undefined; installDirectory: string }): string {

@@ -1,10 +1,10 @@
 /** Plans the supporting services of a cluster as systemd units. Pure. */
 import { posix } from "node:path";
-import type { ClusterSpec } from "@quorumkit/schema";
+import { checksumOf, type ClusterSpec } from "@quorumkit/schema";
 import { fileNames } from "../../plan/clustered.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
-import { formatValue, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { formatValue, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { alertmanagerConfig, planAlertmanager } from "../../services/alertmanager.ts";
 import { planNodeExporter } from "../../services/exporters.ts";
 import { grafanaPassword, planGrafana } from "../../services/grafana.ts";
@@ -152,6 +152,9 @@ function planBalancerUnit(spec: ClusterSpec, { nodes }: Plan): PlannedUnit {
   const hasExporter = getEnabledServices(spec).nginxExporter === true;
   const statusUrl = `http://${status.address}:${status.port}/stub_status`;
   const ports = [...service.ports, ...(hasExporter ? [{ name: "nginx exporter", port: metricsPorts.nginx }] : [])];
+  // The load balancer rejects a reload that changes these paths. A different unit file restarts it instead.
+  const { enabled, certFile, keyFile } = spec.loadBalancer.tls;
+  const revision = checksumOf({ nginx, certificate: enabled && { certFile, keyFile } });
   return {
     ...unit,
     programs: nginx === undefined ? ["nginx"] : [],
@@ -161,7 +164,7 @@ function planBalancerUnit(spec: ClusterSpec, { nodes }: Plan): PlannedUnit {
     reloads: true,
     reloadMetrics: `http://127.0.0.1:${metricsPorts.loadBalancer}/metrics`,
     healthCheck: statusUrl,
-    settings: { ...unit.settings, ...lowPortSettings },
+    settings: { ...unit.settings, ...lowPortSettings, [revisionSetting]: revision },
     ports: ports.map(({ name, port }) => {
       const isPublic = name.startsWith("http");
       const option = isPublic ? `load_balancer.${name}_port` : "the roles of the host";

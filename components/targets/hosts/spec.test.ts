@@ -141,3 +141,13 @@ test("rejects what hosts cannot deploy, and names the option", () => {
       [path],
     );
 });
+
+test("the load balancer's unit changes with the certificate's paths, which a reload rejects", () => {
+  const planBalancer = (loadBalancer: object) =>
+    plan([edge, a], { loadBalancer }).hosts[0]?.units["load-balancer"] ?? assert.fail();
+  const own = (directory: string) => ({ tls: { certFile: `${directory}/a.pem`, keyFile: `${directory}/b.pem` } });
+  const variants = [{}, { tls: { enabled: false } }, own("/etc/tls"), own("/srv/tls")];
+  const settings = variants.map((variant) => JSON.stringify(planBalancer(variant).settings));
+  assert.equal(new Set(settings).size, variants.length);
+  assert.deepEqual(planBalancer({ strategy: "adaptive" }).settings, planBalancer({}).settings);
+});
