@@ -108,6 +108,38 @@ test("on one node", async (t) => {
   await t.test("a large collection", () => testLargeCollection(new VectorClient(setup.url, key)));
 });
 
+test("the script of docs/grape.md copies a collection from a node that stands in for Qdrant", async (t) => {
+  const start = async () => {
+    const setup = await createNodeSetup({ system: "grape", security });
+    await spawnNode(setup);
+    t.after(setup.remove);
+    return { url: setup.url, client: new VectorClient(setup.url, key) };
+  };
+  const [source, target] = [await start(), await start()];
+  const points = Array.from({ length: 250 }, (_, at) => ({
+    id: at % 2 === 0 ? at : randomUUID(),
+    vector: { text: seededVector(at, 8) },
+    payload: { page_content: `page ${at}`, metadata: { at } },
+  }));
+  await source.client.sendQdrant("PUT", "/collections/notes", { vectors: { text: { size: 8, distance: "Dot" } } });
+  await source.client.sendQdrant("PUT", "/collections/notes/points", { points });
+  const env = {
+    PYTHONPYCACHEPREFIX: join(python, "../../bytecode"),
+    SOURCE_URL: source.url,
+    SOURCE_API_KEY: key,
+    QDRANT_URL: target.url,
+    QDRANT_API_KEY: notesKey,
+  };
+  const copy = () => run(python, ["-c", findCodeBlock("grape", "python", "SOURCE_URL"), "notes"], { env });
+  assert.equal(await copy(), "250 of 250 points\n");
+  assert.equal(await copy(), "250 of 250 points\n", "it can run again");
+  const readAll = async ({ client }: typeof source) =>
+    (await client.sendQdrant("POST", "/collections/notes/points/scroll", { limit: 300, with_vector: true })).body[
+      "result"
+    ];
+  assert.deepEqual(await readAll(target), await readAll(source));
+});
+
 test("on three members with Weaviate, through the load balancer with TLS", async (t) => {
   const { running } = await GrapeCluster.start(t, 3, { security });
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);

@@ -1,5 +1,6 @@
 /** The examples of docs/sqs.md with both forms of credentials: on one node, and through the load balancer with TLS. */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { run, tryRun } from "../support/command.ts";
 import { until } from "../support/until.ts";
@@ -48,6 +49,11 @@ async function testCredentials(t: TestContext, env: Environment): Promise<void> 
 
 test("on one node", async (t) => {
   await testCredentials(t, await startSingleNode(t, { security }));
+});
+
+test("a queue moves from moto with its settings and messages", async (t) => {
+  const env = await startSingleNode(t, { security });
+  await run(python, [join(import.meta.dirname, "move.py"), readExample("Move from SQS")], { env });
 });
 
 test("on three members, through the load balancer with TLS", async (t) => {
