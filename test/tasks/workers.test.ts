@@ -9,9 +9,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import { parse, stringify } from "yaml";
 import { call, startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
 import { requestJson } from "../support/json-request.ts";
-import { matchesOutput, parseSteps } from "../support/markdown.ts";
+import { findCommands, matchesOutput, parseSteps } from "../support/markdown.ts";
+import { freePorts } from "../support/ports.ts";
+import { startPrometheus } from "../support/prometheus.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -47,6 +50,25 @@ test("the commands of docs/task-management.md succeed", async (t) => {
   assert.ok(step?.output && matchesOutput(`${step.output}...`, stdout), stdout);
   const { body } = await call(node.url, "/api/task-types/email");
   assert.partialDeepStrictEqual(body, { counts: { pending: 2, scheduled: 2 }, concurrency: 10, paused: false });
+});
+
+test("the command and KEDA's query count the pending and running tasks of one type", async (t) => {
+  const [metrics = 0] = await freePorts(1);
+  const node = await startTestNode(t, {}, { ports: { api: 0, tls: 0, metrics } });
+  const reports = Array.from({ length: 21 }, () => ({ type: "report" }));
+  const tasks = [...reports, { type: "report", delay_seconds: 3_600 }, { type: "email" }];
+  await call(node.url, "/api/tasks/batch", { method: "POST", body: { tasks } });
+  await call(node.url, "/api/tasks/claim", { method: "POST", body: { worker_id: "a", types: ["report"], limit: 2 } });
+  const command = findCommands("workers", "task-types").replace("localhost:8080", new URL(node.url).host);
+  assert.equal((await promisify(execFile)("bash", ["-euo", "pipefail", "-c", command])).stdout, "3\n");
+
+  // Two jobs stand in for two members, which report the same counts.
+  const targets = [{ targets: [`127.0.0.1:${metrics}`], labels: { cluster: "orders" } }];
+  const jobs = ["a", "b"].map((name) => ({ job_name: name, scrape_interval: "1s", static_configs: targets }));
+  const { query } = await startPrometheus(t, () => stringify({ scrape_configs: jobs }));
+  await until("both jobs have scraped", 60_000, async () => (await query("up == 1")).length === 2 || undefined);
+  const scaledObject = parse(block("yaml")) as { spec: { triggers: [{ metadata: { query: string } }] } };
+  assert.partialDeepStrictEqual(await query(scaledObject.spec.triggers[0].metadata.query), [{ value: 21 }]);
 });
 
 test("the worker runs a task with an oversized result once, and records the cause", async (t) => {

@@ -87,7 +87,7 @@ export const parts = {
     ownNetwork: true,
   },
   tasks: {
-    needs: ["etcd"],
+    needs: ["etcd", "prometheus"],
     debian: ["curl", "jq"],
     prepare: "test/upgrade/old-release.ts",
   },
