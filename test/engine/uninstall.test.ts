@@ -1,12 +1,13 @@
-/** Runs the commands of "Uninstall" in docs/installing.md for a local stack, in a temporary home directory. */
+/** Runs the commands of "Install offline" and "Uninstall" in docs/installing.md for a local stack, in temporary home directories. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
-import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
-import { delimiter, dirname, join } from "node:path";
+import { cp, mkdir, rm, symlink, writeFile } from "node:fs/promises";
+import { basename, delimiter, dirname, join } from "node:path";
 import { test } from "node:test";
 import { stringify } from "yaml";
 import { findNodes, signalProcess } from "../../components/provider/process/process-table.ts";
 import { toolsDirectory } from "../../toolchain/installer/cache.mjs";
+import { ownNetworkPrefix } from "../../toolchain/testing/node-tests.mjs";
 import { run } from "../support/command.ts";
 import { findCommands } from "../support/markdown.ts";
 import { freePorts } from "../support/ports.ts";
@@ -50,13 +51,10 @@ function listFiles(directory: string): string[] {
   return entries.filter((entry) => !entry.isDirectory()).map((entry) => join(entry.parentPath, entry.name));
 }
 
-test("uninstalling a local stack leaves no process and no file", async (t) => {
-  const folder = temporaryFolder().path;
-  const [home, project] = [join(folder, "home"), join(folder, "orders")];
-  const { cli, pluginFolders } = await ensureTools();
-  // No other variable is inherited. Pulumi ignores HOME, so it needs its own two.
-  const env = {
-    PATH: [dirname(process.execPath), dirname(cli), ...pluginFolders, process.env["PATH"]].join(delimiter),
+/** No other variable is inherited. Pulumi ignores HOME, so it needs its own two. */
+function createEnvironment(home: string, path: readonly string[]) {
+  return {
+    PATH: [dirname(process.execPath), ...path].join(delimiter),
     HOME: home,
     XDG_CACHE_HOME: join(home, ".cache"),
     XDG_CONFIG_HOME: join(home, ".config"),
@@ -67,10 +65,46 @@ test("uninstalling a local stack leaves no process and no file", async (t) => {
     PULUMI_SKIP_UPDATE_CHECK: "true",
     AWS_EC2_METADATA_DISABLED: "true",
     QUORUMKIT_RUNTIME: runtimeDirectory,
-    npm_config_cache: join(folder, "npm"),
+    npm_config_cache: join(dirname(home), "npm"),
     npm_config_offline: "true",
     npm_config_update_notifier: "false",
   };
+}
+
+test("a project and its tools are packed, and deployed in another home directory without a network", async (t) => {
+  const folder = temporaryFolder().path;
+  const { cli, pluginFolders } = await ensureTools();
+  const tools = dirname(cli);
+  // A CLI from the cache must travel in the archive. One that this host has installed stays on PATH.
+  const isCached = tools.startsWith(toolsDirectory());
+  const inherited = (process.env["PATH"] ?? "").split(delimiter).filter((each) => each !== tools);
+  const path = [...(isCached ? [] : [tools]), ...pluginFolders, ...inherited];
+  const connected = createEnvironment(join(folder, "connected"), path);
+  const offline = createEnvironment(join(folder, "offline"), path);
+  const nodes = () => findNodes(join(offline.XDG_STATE_HOME, "quorumkit", "orders", "dev", "orders", "node.yaml"));
+  t.after(async () => {
+    for (const identity of await nodes()) await signalProcess(identity, "SIGKILL");
+    await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+  });
+  await mkdir(offline.HOME);
+  await mkdir(toolsDirectory(connected), { recursive: true });
+  if (isCached) await cp(tools, join(toolsDirectory(connected), basename(tools)), { recursive: true });
+  const project = join(folder, "orders");
+  await writeProject(project);
+
+  await run("bash", ["-ec", findCommands("installing", "tar -cf")], { cwd: project, env: connected });
+  await rm(connected.HOME, { recursive: true });
+  await rm(project, { recursive: true });
+  const [command = "", ...args] = [...ownNetworkPrefix, "bash", "-ec", findCommands("installing", "tar -xf")];
+  await run(command, args, { cwd: folder, env: offline });
+  assert.equal((await nodes()).length, 1);
+});
+
+test("uninstalling a local stack leaves no process and no file", async (t) => {
+  const folder = temporaryFolder().path;
+  const [home, project] = [join(folder, "home"), join(folder, "orders")];
+  const { cli, pluginFolders } = await ensureTools();
+  const env = createEnvironment(home, [dirname(cli), ...pluginFolders, process.env["PATH"] ?? ""]);
   const nodeDirectory = join(env.XDG_STATE_HOME, "quorumkit", "orders", "dev", "orders");
   const nodes = () => findNodes(join(nodeDirectory, "node.yaml"));
   t.after(async () => {
