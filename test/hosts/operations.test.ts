@@ -6,11 +6,15 @@ import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { shellQuote } from "@quorumkit/schema";
+import { parse } from "yaml";
+import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { connect } from "../procedures/cluster.ts";
 import { Load } from "../procedures/load.ts";
 import { createHostsProject, HostStack, type ListedHost } from "../procedures/targets/hosts.ts";
 import { run } from "../support/command.ts";
-import { findCommands } from "../support/markdown.ts";
+import { findCodeBlock, findCommands } from "../support/markdown.ts";
+import { folderFor } from "../support/temporary.ts";
 import { ensurePrometheus } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { createHostNetwork, type SystemdHost } from "../systemd/host.ts";
@@ -162,6 +166,16 @@ test("a rolling update restarts the leader last, also after it was killed halfwa
   await load.verify([connectBalancer(0)]);
 });
 
+test("a host is rebooted as the manual says", async () => {
+  const { name, host } = at(2);
+  await host.run(findCommands("hosts", "pre-stop").replace("orders-a", `orders-${name}`));
+  assert.equal((await host.attempt(`systemctl is-active quorumkit-orders-${name}`)).stdout, "inactive\n");
+  await host.powerOff();
+  await load.write(5);
+  await host.powerOn();
+  await until("doctor passes", 180_000, () => stack.shell(findCommands("hosts", "doctor")).then(() => true));
+});
+
 test("no request through a load balancer fails while the keys are rotated", async () => {
   const finished = new AbortController();
   const statuses = new Set<number>();
@@ -196,6 +210,29 @@ test("a config that the load balancer rejects fails the update, and the previous
     90_000,
     async () => (await connectBalancer(0)("/api/v1/kv")).status === 200 || undefined,
   );
+});
+
+test("the load balancers switch to the certificate that certbot's hook has installed, and back", async (t) => {
+  const { certFile, keyFile } = await writeTestCertificate(folderFor(t));
+  const [chain, key] = [await readFile(certFile, "utf8"), await readFile(keyFile, "utf8")];
+  for (const { host } of [at(0), at(1)]) {
+    await host.run(`cd "$(mktemp -d)"; printf %s ${shellQuote(chain)} > fullchain.pem; printf %s ${shellQuote(key)} > privkey.pem
+      RENEWED_LINEAGE=$PWD sh -ec ${shellQuote(findCommands("security", "RENEWED_LINEAGE"))}`);
+  }
+  const options = parse(findCodeBlock("security", "yaml", "orders-tls")) as { load_balancer: { tls: object } };
+  // The tests connect by address, so they leave out the server name.
+  await stack.up({ load_balancer: { tls: options.load_balancer.tls } });
+  for (const { host } of [at(0), at(1)]) {
+    await run("curl", [
+      "-sS",
+      "--cacert",
+      certFile,
+      "--resolve",
+      `localhost:443:${host.address}`,
+      "https://localhost/health",
+    ]);
+  }
+  await stack.up({ load_balancer: undefined });
 });
 
 test("a running member keeps its address, and moves to a new name with its load balancer", async () => {

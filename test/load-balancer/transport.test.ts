@@ -3,12 +3,13 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { Agent, get } from "node:https";
 import { connect as connectHttp2 } from "node:http2";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { promisify } from "node:util";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
+import { findCommands } from "../support/markdown.ts";
 import { until } from "../support/until.ts";
 import { readEcho, expectProblem, StubNode } from "./stub-node.ts";
 import { waitForLog, createTempDirectory, startBalancer } from "./running-balancer.ts";
@@ -130,6 +131,28 @@ test("reloads a new certificate automatically, but not a broken certificate", as
   await writeFile(join(directory, "node.crt"), "not a certificate");
   await waitForLog(balanced, ({ msg }) => String(msg).startsWith("new certificate rejected"));
   assert.equal(await served(), notAfter.getTime());
+});
+
+test("serves a certificate that the certbot hook of docs/security.md has renewed", async (t) => {
+  const [lineage, directory] = [await createTempDirectory(t), await createTempDirectory(t)];
+  const hook = findCommands("security", "RENEWED_LINEAGE")
+    .replaceAll("/etc/orders-tls", directory)
+    .replaceAll("quorumkit-load-balancer", String(process.getgid?.()));
+  const renew = async (days: number) => {
+    const { certFile, keyFile, notAfter } = await writeTestCertificate(lineage, { days });
+    await rename(certFile, join(lineage, "fullchain.pem"));
+    await rename(keyFile, join(lineage, "privkey.pem"));
+    await promisify(execFile)("sh", ["-ec", hook], { env: { ...process.env, RENEWED_LINEAGE: lineage } });
+    return notAfter;
+  };
+  await renew(30);
+  const tls = { enabled: true, cert_file: join(directory, "fullchain.pem"), key_file: join(directory, "privkey.pem") };
+  const { secureUrl } = await start(t, { tls });
+  const notAfter = await renew(90);
+  await until("the renewed certificate is served", 60_000, async () => {
+    const [, expiry = ""] = /Expire date:(.*)/.exec(await curl("--write-out", "%{certs}", `${secureUrl}/a`)) ?? [];
+    return Date.parse(expiry) === notAfter.getTime() || undefined;
+  });
 });
 
 test("serves its configured hostname, and rejects any other", async (t) => {

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { parse } from "yaml";
+import { findCodeBlock } from "../../../../test/support/markdown.ts";
 import { addonProblems, planAddons } from "./index.ts";
-import { createLayout, getObjectFields, onKubernetes } from "./testing/layouts.ts";
+import { createLayout, getObjectFields, getPodSpec, onKubernetes } from "./testing/layouts.ts";
 
 function getProblems(more: Record<string, unknown>, monitoring: "bundled" | "operator" = "bundled"): string[] {
   return addonProblems(createLayout(more, monitoring)).map(({ path, message }) => `${path} | ${message}`);
@@ -32,6 +34,20 @@ test("files of the load balancer and Prometheus must be in a mount", () => {
   );
   const mounts = ["/etc/o/", "/etc/keys"].map((directory) => ({ secret: "s", directory }));
   assert.deepEqual(getProblems({ ...more, ...onKubernetes({ mounts }) }), []);
+});
+
+test("the options of docs/security.md give the load balancer the Secret from Let's Encrypt", () => {
+  const { target, ...options } = parse(findCodeBlock("security", "yaml", "letsencrypt")) as {
+    target: { kubernetes: Record<string, unknown> };
+  };
+  const more = { ...options, ...onKubernetes(target.kubernetes) };
+  assert.deepEqual(getProblems(more), []);
+  const certificate = parse(findCodeBlock("security", "sh", "kind: Certificate").split("EOF")[1] ?? "") as {
+    spec: { secretName: string };
+  };
+  const { volumes } = getPodSpec(planAddons(createLayout(more)), "load-balancer");
+  const items = [{ key: "tls.crt" }, { key: "tls.key" }];
+  assert.partialDeepStrictEqual(volumes, [{ secret: { secretName: certificate.spec.secretName, items } }]);
 });
 
 test("rejects port conflicts within a load balancer pod", () => {
