@@ -95,7 +95,7 @@ test("a project and its tools are packed, and deployed in another home directory
   await run("bash", ["-ec", findCommands("installing", "tar -cf")], { cwd: project, env: connected });
   await rm(connected.HOME, { recursive: true });
   await rm(project, { recursive: true });
-  const [command = "", ...args] = [...ownNetworkPrefix, "bash", "-ec", findCommands("installing", "tar -xf")];
+  const [command, ...args] = [...ownNetworkPrefix, "bash", "-ec", findCommands("installing", "tar -xf")];
   await run(command, args, { cwd: folder, env: offline });
   assert.equal((await nodes()).length, 1);
 });
