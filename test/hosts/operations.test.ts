@@ -137,7 +137,7 @@ test("only the cluster's hosts reach the private ports, and an existing Promethe
     (await connect({ url: `https://${at(0).host.address}` })("/api/v1/kv", { headers: { authorization: "" } })).status,
     401,
   );
-  await stack.shell(findCommands("hosts", "scrapeConfig"));
+  await stack.shell(findCommands("monitoring", "scrapeConfig"));
   const config = { scrape_config_files: ["orders.scrape.yaml"], rule_files: ["orders.rules.yaml"] };
   await writeFile(join(stack.project.directory, "prometheus.yml"), JSON.stringify(config));
   await stack.project.run(join(await ensurePrometheus(), "promtool"), "check", "config", "prometheus.yml");

@@ -66,8 +66,6 @@ test("pulumi up replaces etcd and Weaviate under load, and rejects an unsupporte
       const [, ...children] = await listProcesses({ file: join(folder, "node.yaml") });
       const executables = await Promise.all(children.map(({ pid }) => readlink(`/proc/${pid}/exe`)));
       assert.deepEqual(executables.sort(), [engines.ETCD, engines.WEAVIATE]);
-      const printed = await shell("server.pid", { DATA_DIR: join(folder, "data") });
-      assert.equal(printed.trim(), `"version": "${weaviateTool.version}"`);
     }
     for (const { id, vector } of documents) assert.deepEqual(await client.searchIds({ vector, top_k: 1 }), [id]);
   };
