@@ -23,7 +23,7 @@ test("health is degraded while there is no recent restore point, and the node st
   assert.partialDeepStrictEqual(await health(), { status: "degraded", reasons });
   assert.equal((await call(node.url, "/api/v1/ready")).status, 200);
   await rm(path);
-  await until("the node is healthy", limit, async () => (await health())["status"] === "healthy");
+  await until("the node is healthy", limit, async () => (await health())["status"] === "healthy" || undefined);
   await node.stop();
 });
 

@@ -210,7 +210,7 @@ test("a cancelled update leaves the node running, and the next update resumes", 
       }, 500);
   };
   await expectRejection(stack.up({ onEvent, signal: interrupt.signal }));
-  await until("the node runs", 60_000, async () => (await nodeWith("a", "b")) !== undefined);
+  await until("the node runs", 60_000, () => nodeWith("a", "b"));
   await stack.up();
   assert.notEqual(await nodeWith("a", "b"), before);
 });
