@@ -181,6 +181,12 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
         await collector.prepare(signal);
         return Infinity;
       });
+      // Garbage collection does this too, but it is paused after a restore.
+      startLoop("discarding inherited uploads", async () => {
+        if (!cluster.isLeader() || context.outOfStep()) return undefined;
+        await collector.discardInheritedUploads();
+        return Infinity;
+      });
       startLoop("recording pulls", () => links.recordDelayedPulls());
       startLoop("recording downloads", () => downloads.renew());
       startLoop("recording pushes", () => pushes.renew());

@@ -31,6 +31,8 @@ export class Monitor {
   readonly #startedAt: number;
   #usage: Readonly<Record<string, number>> = {};
   #collectedAt: number | undefined;
+  /** When a due collection was last found to be waiting for the deletion pause. */
+  #postponedAt = -Infinity;
   #countAt = 0;
   #quotaShares: [repositories: string, share: number][] = [];
   #bucketProblem: string | undefined;
@@ -80,10 +82,11 @@ export class Monitor {
    * @throws StoreError
    */
   async refresh(): Promise<number> {
-    const { rawStore, cluster } = this.#deps;
+    const { rawStore, cluster, deletionPause, now } = this.#deps;
     const local = readLocally(rawStore);
     this.#usage = (await read(local, keys.usage))?.value ?? {};
     this.#collectedAt = (await read(local, keys.collectedAt))?.value;
+    if (this.#collectionOverdue > 0 && (await deletionPause.isActive())) this.#postponedAt = now();
     const startedAt = performance.now();
     if (cluster.isLeader() && startedAt >= this.#countAt) {
       const usage = await this.#count();
@@ -156,7 +159,8 @@ export class Monitor {
 
   get #collectionOverdue(): number {
     const { enabled, interval } = this.#deps.settings().collection;
-    return enabled ? Math.max(0, this.#deps.now() - (this.#collectedAt ?? this.#startedAt) - interval) : 0;
+    const dueAt = Math.max(this.#collectedAt ?? this.#startedAt, this.#postponedAt) + interval;
+    return enabled ? Math.max(0, this.#deps.now() - dueAt) : 0;
   }
 
   async #count(): Promise<Record<string, number>> {

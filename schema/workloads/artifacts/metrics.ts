@@ -56,7 +56,7 @@ export const artifactMetrics = {
   ),
   collectionOverdue: gauge(
     "artifact_garbage_collection_overdue_seconds",
-    "Time since the next garbage collection in the cluster was due to finish; 0 if it is not due or disabled.",
+    "Time since the next garbage collection in the cluster was due to finish; 0 if it is not due, disabled or paused.",
   ),
   collectedBytes: counter(
     "artifact_garbage_collected_bytes_total",

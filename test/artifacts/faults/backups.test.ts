@@ -101,6 +101,21 @@ test("an upload that is open at the restore point does not cost a newer backup i
   await client.pull("late", "v1");
 });
 
+test("the blocks of an upload that is open at the restore point do not count as lost", async (t) => {
+  const folder = await createBackupFolder(t);
+  const node = await SingleNode.start(t, { backup: { ...folder.config["backup"], enabled: true } });
+  const { client, setup } = node;
+  await client.expect(202, "PATCH", await client.startUpload("late"), randomBytes(100_000));
+  const id = await backUp(setup.file, client);
+  await node.stop("SIGTERM");
+  await rm(node.dataDirectory, { recursive: true });
+  await expectRestore("--config", setup.file, "--backup-id", id);
+  await node.start();
+  await until("a scrub finds no missing block", 60_000, async () => {
+    return (await client.expect(200, "POST", "/api/v1/artifacts/-/scrub")).json["missing"] === 0 || undefined;
+  });
+});
+
 test("with a bucket, blocks stay while a backup needs them, and a drill reads them", async (t) => {
   const [folder, bucket] = [await createBackupFolder(t), await startBucket(t)];
   const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };

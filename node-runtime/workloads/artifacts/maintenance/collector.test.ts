@@ -14,9 +14,15 @@ test("scheduled garbage collection waits for the end of the deletion pause", asy
   for (const tag of ["kept", "old"]) await client.pushImage("app", tag);
   skipHours(48);
   const { mock } = t.mock.method(DeletionPause.prototype, "isActive");
-  await until("two collections were due", 30_000, () => Promise.resolve(mock.callCount() >= 2));
+  await until("the due collection has been postponed repeatedly", 30_000, () =>
+    Promise.resolve(mock.callCount() >= 5 || undefined),
+  );
   assert.deepEqual(await listTags("app"), ["kept", "old"]);
+  await until("no alert asks for a collection", 30_000, async () => {
+    const overdue = await client.metric("garbage_collection_overdue_seconds");
+    return (overdue ?? Infinity) < 3_600 || undefined;
+  });
 
   await client.expect(200, "POST", `${deletionPausePath}/resume`);
-  await until("the tag has expired", 30_000, async () => String(await listTags("app")) === "kept");
+  await until("the tag has expired", 30_000, async () => String(await listTags("app")) === "kept" || undefined);
 });

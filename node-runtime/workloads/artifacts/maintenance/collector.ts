@@ -126,21 +126,35 @@ export class Collector {
     this.#isMigrated = true;
   }
 
+  /**
+   * Discards the uploads that were open at the point of a restore or failover. No client can continue them, and backups lack
+   * their blocks, which would count as lost.
+   * @returns their number
+   * @throws ApiProblem, StoreError
+   */
+  async discardInheritedUploads(dryRun = false): Promise<number> {
+    const { store, now } = this.#deps;
+    const epoch = await ensureRandom(store, keys.epoch);
+    let count = 0;
+    for await (const upload of scan(store, keys.upload())) {
+      const { key, suffix: id, value } = upload;
+      if (value.epoch === epoch) continue;
+      // It may have become a blob after the restore point, which newer backups then still need.
+      const then = [remove(key), put(keys.garbage(id), { size: value.size, deletedAt: now() })];
+      if (dryRun || (await store.txn({ compare: [unchanged(key, upload)], then })).succeeded) count += 1;
+    }
+    return count;
+  }
+
   async #expireUploads({ report, dryRun }: Run): Promise<void> {
     const { store, uploads, settings, now } = this.#deps;
+    report.expired_uploads += await this.discardInheritedUploads(dryRun);
     const epoch = await ensureRandom(store, keys.epoch);
     const isExpired = ({ touchedAt }: { touchedAt: number }): boolean =>
       now() - touchedAt >= settings().collection.uploadTtl;
-    for await (const upload of scan(store, keys.upload())) {
-      const { key, suffix: id, value, revision } = upload;
-      if (value.epoch === epoch && !isExpired(value)) continue;
-      let isRemoved = true;
-      if (!dryRun && value.epoch !== epoch) {
-        // It may have become a blob after the restore point, which newer backups then still need.
-        const then = [remove(key), put(keys.garbage(id), { size: value.size, deletedAt: now() })];
-        isRemoved = (await store.txn({ compare: [unchanged(key, upload)], then })).succeeded;
-      } else if (!dryRun) isRemoved = await uploads.discard({ id, revision });
-      report.expired_uploads += Number(isRemoved);
+    for await (const { suffix: id, value, revision } of scan(store, keys.upload())) {
+      if (value.epoch !== epoch || !isExpired(value)) continue;
+      if (dryRun || (await uploads.discard({ id, revision }))) report.expired_uploads += 1;
     }
     if (dryRun) return;
     for await (const { key, value } of scan(store, keys.receipt())) {
