@@ -5,7 +5,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
-import type { DeletionPauseView } from "../cluster/deletion-pause.ts";
+import type { DeletionPause } from "../cluster/deletion-pause.ts";
 import type { PeerTls } from "../cluster/peer-auth/peer-tls.ts";
 import type { RequestParts } from "../cluster/peer-auth/signer.ts";
 import type { Quotas } from "../http/access/quotas.ts";
@@ -111,7 +111,7 @@ export interface WorkloadContext {
   /** Whether the data comes from a backup or checkpoint. Its source may still run, and use the same external storage. */
   isRestored: () => Promise<boolean>;
   /** Active after a restore. Background work must check it each time before it deletes the clients' data. */
-  deletionPause: DeletionPauseView;
+  deletionPause: Pick<DeletionPause, "isActive" | "read">;
   /** Whether an admitted request also has this permission. */
   permits: (request: FastifyRequest, permission: string) => Promise<boolean>;
   /** For a start that may take long: `signal` aborts if the node stops, and `report` sets the readiness reason. */

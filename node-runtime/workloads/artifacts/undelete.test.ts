@@ -94,6 +94,20 @@ test("an expired tag that is undeleted outlasts its rule for the window, and dis
   assert.deepEqual(await listTags("app"), ["b"]);
 });
 
+test("the undelete window and the expiry times wait for the deletion pause", async (t) => {
+  const { client, skipHours } = await startClockedNode(t, { garbage_collection, retention: { max_age: "1h" } });
+  for (const name of ["app", "other"]) await client.pushImage(name, "v1");
+  await client.pushImage("other", undefined);
+  await client.expect(204, "DELETE", `${base}/app`);
+  skipHours(30 * day);
+  const { paused_until: end } = (await client.expect(200, "POST", "/api/v1/cluster/deletion-pause/extend")).json;
+  assert.partialDeepStrictEqual(await get(client, "/other/-/images?state=untagged"), { images: [{ expires_at: end }] });
+  assert.partialDeepStrictEqual(await get(client, "/app/-/deleted"), { deleted: [{ restorable_until: end }] });
+  assert.equal(((await get(client, "?deleted=true"))["repositories"] as unknown[]).length, 1);
+  await client.expect(200, "POST", undelete, { tag: "v1" });
+  await client.pull("app", "v1");
+});
+
 test("deleted content leaves the quota at once, and must fit into it to come back", async (t) => {
   const quotas = [{ repositories: ["app"], max_size: "3Mi" }];
   const { client, collect, skipHours } = await startClockedNode(t, { quotas, retention: { max_age: "1d" } });

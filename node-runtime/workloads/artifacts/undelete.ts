@@ -14,7 +14,7 @@ import { indexReferrer } from "./catalog.ts";
 import { artifactProblem, manifestNotFound } from "./problems.ts";
 import { getWindowEnd } from "./retention/expiry.ts";
 import { buildGraph, sortTopologically, traverse } from "./retention/reachability.ts";
-import { type Policy, readRepository, type RepositoryState, type StateDeps } from "./retention/state.ts";
+import { type Policy, readPolicy, readRepository, type RepositoryState, type StateDeps } from "./retention/state.ts";
 import { isAttachment, noVersion } from "./tags.ts";
 import { commitInBatches } from "./transactions.ts";
 
@@ -72,7 +72,7 @@ export async function readDeleted(
 export function undelete(deps: Deps, name: string, target: UndeleteTarget): Promise<Undeleted> {
   return deps.locks.update(name, async (commit) => {
     const state = await readRepository(deps, name);
-    const deleted = await readDeleted(deps, state, deps.settings());
+    const deleted = await readDeleted(deps, state, await readPolicy(deps));
     const digest = resolveTarget(state, deleted, target);
     const selection = select(state, deleted, digest, "tag" in target ? target.tag : undefined);
     const parsed = new Map<string, ParsedManifest>();

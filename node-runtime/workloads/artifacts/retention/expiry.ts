@@ -25,9 +25,10 @@ export function getGraceEnd(recordedAt: number, policy: Pick<Policy, "collection
 export function getWindowEnd(
   name: string,
   { deletedAt }: Pick<Deletion, "deletedAt">,
-  { upstreams, collection }: Policy,
+  { upstreams, collection, pausedUntil = -Infinity }: Policy,
 ): number {
-  return findUpstream(upstreams, name) === undefined ? deletedAt + collection.undeleteWindow : -Infinity;
+  if (findUpstream(upstreams, name) !== undefined) return -Infinity;
+  return Math.max(deletedAt + collection.undeleteWindow, pausedUntil);
 }
 
 export function never(rule: Reason["rule"], detail: string): Expiry {

@@ -28,6 +28,16 @@ export interface RepositoryState {
 export interface Policy extends Pick<ArtifactSettings, "retention" | "immutableTags"> {
   readonly upstreams?: readonly UpstreamOptions[] | undefined;
   readonly collection: Pick<ArtifactSettings["collection"], "gracePeriod" | "undeleteWindow">;
+  /** The end of the deletion pause. Garbage collection omits it, because it either waits or was requested. */
+  readonly pausedUntil?: number | undefined;
+}
+
+/**
+ * Returns the policy as clients experience it.
+ * @throws StoreError
+ */
+export async function readPolicy({ settings, deletionPause }: ArtifactContext): Promise<Policy> {
+  return { ...settings(), pausedUntil: (await deletionPause.read())?.getTime() };
 }
 
 export type StateDeps = Pick<ArtifactContext, "store" | "now"> & { readonly pushes: PushLeases };

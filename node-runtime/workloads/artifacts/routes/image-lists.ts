@@ -60,7 +60,7 @@ function formatTime(time: number | undefined): string | null {
 export function listImages(state: RepositoryState, policy: Policy): Listed<z.output<typeof imageResponse>>[] {
   const { tags, manifests, parts, usage } = decideRetention(state, policy);
   const renderExpiry = (expiry: Expiry): z.output<z.ZodObject<typeof expiryFields>> => ({
-    expires_at: formatTime(Math.max(expiry.until, state.now)),
+    expires_at: formatTime(Math.max(expiry.until, policy.pausedUntil ?? state.now)),
     ...renderReason(expiry),
   });
   const tagsByDigest = Map.groupBy(tags, ([tag]) => state.tags.get(tag)?.digest);

@@ -5,7 +5,7 @@ import * as z from "zod";
 import { Mutex } from "../../../common/mutex.ts";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { repositoryNotFound } from "../problems.ts";
-import { readRepository } from "../retention/state.ts";
+import { readPolicy, readRepository } from "../retention/state.ts";
 import { readDeleted, undelete } from "../undelete.ts";
 import { authorize, type RouteDeps, writeConfig } from "./common.ts";
 import { deletedResponse, imageResponse, imageState, listDeleted, type Listed, listImages } from "./image-lists.ts";
@@ -27,7 +27,6 @@ function selectPage<Item>(
 
 export function imageRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { settings } = deps;
   // Only one repository at a time is in memory for these lists.
   const mutex = new Mutex();
   app.get(
@@ -48,7 +47,7 @@ export function imageRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       return mutex.runExclusive(async () => {
         const state = await readRepository(deps, name);
         if (state.record === undefined) throw repositoryNotFound(name);
-        const selected = listImages(state, settings()).filter(([, image]) =>
+        const selected = listImages(state, await readPolicy(deps)).filter(([, image]) =>
           wanted === undefined ? image.state !== "part" : image.state === wanted,
         );
         const { items, next } = selectPage(selected, request.query);
@@ -73,8 +72,9 @@ export function imageRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       return mutex.runExclusive(async () => {
         const state = await readRepository(deps, name);
         if (state.record === undefined && state.links.size === 0) throw repositoryNotFound(name);
-        const deleted = await readDeleted(deps, state, settings());
-        const { items, next } = selectPage(listDeleted(name, deleted, settings()), request.query);
+        const policy = await readPolicy(deps);
+        const deleted = await readDeleted(deps, state, policy);
+        const { items, next } = selectPage(listDeleted(name, deleted, policy), request.query);
         return { deleted: items, next };
       });
     },

@@ -9,6 +9,7 @@ import type { DeletedRepositoryRecord, RepositoryRecord, VersionRecord } from ".
 import { findVersion, list, requireRepository } from "../listings.ts";
 import { repositoryNotFound } from "../problems.ts";
 import { getWindowEnd } from "../retention/expiry.ts";
+import { readPolicy } from "../retention/state.ts";
 import {
   authorize,
   deleteConfig,
@@ -71,10 +72,14 @@ function repositoryRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       },
     },
     async (request, reply) => {
-      const prefix: Key<RepositoryRecord | DeletedRepositoryRecord> =
-        request.query.deleted === "true" ? keys.deletedRepository() : keys.repository();
+      const listsDeleted = request.query.deleted === "true";
+      const prefix: Key<RepositoryRecord | DeletedRepositoryRecord> = listsDeleted
+        ? keys.deletedRepository()
+        : keys.repository();
+      // The ordinary list must work without a quorum.
+      const policy = listsDeleted ? await readPolicy(deps) : deps.settings();
       const filter = (name: string, record: RepositoryRecord | DeletedRepositoryRecord): boolean =>
-        !("deletion" in record) || deps.now() <= getWindowEnd(name, record.deletion, deps.settings());
+        !("deletion" in record) || deps.now() <= getWindowEnd(name, record.deletion, policy);
       const { items, next } = await listRepositories(
         deps,
         request,
