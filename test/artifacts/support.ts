@@ -161,6 +161,11 @@ export class Client {
     return { open: sent, status };
   }
 
+  /** Ends the deletion pause that follows a restore. */
+  async resumeDeletion(): Promise<void> {
+    await this.expect(200, "POST", "/api/v1/cluster/deletion-pause/resume");
+  }
+
   /** @param series without the prefix `maif_artifact_`, with its labels */
   async metric(series: string): Promise<number | undefined> {
     const lines = (await (await fetch(`${this.#metricsUrl}/metrics`)).text()).split("\n");

@@ -89,6 +89,7 @@ test("an upload that is open at the restore point does not cost a newer backup i
     await node.start();
   };
   await restore(during);
+  await client.resumeDeletion();
   await client.expect(200, "POST", "/api/v1/artifacts/-/ownership", { source_retired: true });
   await client.reject(404, "BLOB_UPLOAD_UNKNOWN", "GET", path);
   await until(
@@ -155,6 +156,7 @@ test("with a bucket, blocks stay while a backup needs them, and a drill reads th
   await expectRestore("--config", setup.file, "--backup-id", withBlob);
   await node.start();
   await client.pull("held", "v1");
+  await client.resumeDeletion();
 
   await deleteAndWait();
   await node.stop("SIGTERM");

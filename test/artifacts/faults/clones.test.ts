@@ -31,6 +31,7 @@ test("a clone and its source never delete each other's blocks, and ownership can
   await source.stop("SIGTERM");
   await source.setup.write({ backup });
   await Promise.all([source.start(), clone.start()]);
+  await clone.client.resumeDeletion();
 
   const locate = async (layer: Buffer): Promise<string> => (await findBlock(bucket.directory, layer)) ?? assert.fail();
   const waitForDeletion = (path: string): Promise<true> =>

@@ -331,6 +331,7 @@ test("three members", async (t) => {
       }
       for (const id of cluster.others()) cluster.launch(id);
       await cluster.ready();
+      await client.resumeDeletion();
       await rm(pathIn("node-2", "recovery"), { recursive: true });
       await until(
         "node-2 has deleted it",

@@ -23,6 +23,6 @@ test("scheduled garbage collection waits for the end of the deletion pause", asy
     return (overdue ?? Infinity) < 3_600 || undefined;
   });
 
-  await client.expect(200, "POST", `${deletionPausePath}/resume`);
+  await client.resumeDeletion();
   await until("the tag has expired", 30_000, async () => String(await listTags("app")) === "kept" || undefined);
 });
