@@ -1,4 +1,5 @@
 /** The syntax of repository names, tags and digests, as in the OCI distribution specification. */
+import { coversPattern } from "@quorumkit/schema/internal/kit/covers.ts";
 import { artifactProblem } from "../problems.ts";
 
 export type Algorithm = "sha256" | "sha512";
@@ -51,21 +52,7 @@ export function algorithmOf(digest: string | undefined): Algorithm {
 
 /** @param patterns in which `*` matches any characters */
 export function matchesAny(patterns: readonly string[], name: string): boolean {
-  return patterns.some((pattern) => matches(pattern, name));
-}
-
-/** A regular expression would backtrack. */
-function matches(pattern: string, name: string): boolean {
-  const [first = "", ...parts] = pattern.split("*");
-  const last = parts.pop();
-  if (last === undefined) return name === first;
-  let position = first.length;
-  for (const part of parts) {
-    const found = name.indexOf(part, position);
-    if (found === -1) return false;
-    position = found + part.length;
-  }
-  return name.startsWith(first) && name.slice(position).endsWith(last);
+  return patterns.some((pattern) => coversPattern(pattern, name));
 }
 
 const registryPath = /^(\/v2\/)(.+)(\/(?:blobs\/uploads\/[^/]*|(?:blobs|manifests|referrers)\/[^/]+|tags\/list))$/;
