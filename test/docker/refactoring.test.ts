@@ -205,7 +205,7 @@ test("a lost state is detected before anything is overwritten", async () => {
   const state = await stack.exportStack();
   const deployment = { ...(state.deployment as object), resources: [] };
   await stack.importStack({ ...state, deployment });
-  assert.match(await failingPreview({ wrapped: true }), /If the stack's state was lost, remove the containers/);
+  assert.match(await failingPreview({ wrapped: true }), /belongs to a different Pulumi state or component/);
   await stack.importStack(state);
   assert.deepEqual(await up({ wrapped: true, aliases: true }), ["same"]);
 });
