@@ -65,6 +65,7 @@ test("a limit whose lowering deletes data has no impact if it is raised, and sti
 });
 
 const [deletes, revokes, weakens] = ["deletes-data", "revokes-access", "weakens-protection"] as const;
+const warns = "depends-on-data";
 const text = "0123456789abcdefghij";
 const key = (fields: object = {}) => [{ name: "ci", permissions: ["readonly"], ...fields }];
 const rule = (tags: string, keep: object, fields: object = {}) => ({
@@ -79,6 +80,15 @@ const upstream = (fields: object = {}) => [{ registry: "one.test", ...fields }];
 const quota = (max_size: string, repository = "a/*") => [{ repositories: [repository], max_size }];
 const retention = { artifacts: { retention: { tags: [last(2, "v*")] } } };
 const backups = { backup: { enabled: true } };
+const retainIn = (repository: string) => ({
+  artifacts: { retention: { tags: [last(2, "*", { repositories: [repository] })] } },
+});
+const grape = { system: "grape" };
+const embedding = { vectors: { embedding: { url: "http://a.test", model: "a" } } };
+const backend = (fields: object = {}) => [{ name: "gpu", url: "http://a.test", ...fields }];
+const alias = (name: string, ...models: string[]) => [{ name, models }];
+const preload = { inference: { preload: ["tiny"] } };
+const managed = { inference: { model_server: { managed: true } } };
 const role = (...permissions: string[]) => [{ name: "readonly", permissions }];
 
 /** The option, two values, the impacts of the change, those of the reverse change, and the rest of the spec. */
@@ -87,12 +97,19 @@ const cases: [string, unknown, unknown, string[], string[], Record<string, unkno
   ["security.api_keys", key({ key: text }), key({ key: `${text}2` }), [revokes], [revokes]],
   ["security.api_keys", key({ key: text }), key({ key_hash: hash("sha256", text) }), [], []],
   ["security.api_keys", key({ key_hash: "a".repeat(64) }), key({ key_hash: "a".repeat(64), name: "web" }), [], []],
-  ["security.api_keys", key(), key({ permissions: ["admin"] }), [], [revokes]],
+  ["security.api_keys", key(), key({ permissions: ["admin"] }), [weakens], [revokes]],
   ["security.api_keys", key(), key({ permissions: ["read"] }), [], []],
-  ["security.api_keys", key(), key({ expires_at: "2020-01-01" }), [revokes], []],
-  ["security.api_keys", key(), key({ quotas: { tokens_per_day: 0 } }), [revokes], []],
-  ["security.api_keys", key(), key({ inference: { models: ["*"] } }), [], []],
-  ["security.api_keys", key({ repositories: ["a/*"] }), key({ repositories: ["a/b"] }), [revokes], []],
+  ["security.api_keys", key(), key({ expires_at: "2020-01-01" }), [revokes], [weakens]],
+  ["security.api_keys", key(), key({ quotas: { tokens_per_day: 0 } }), [revokes], [], { system: "ollamamax" }],
+  ["security.api_keys", key(), key({ inference: { models: ["*"] } }), [], [], { system: "ollamamax" }],
+  [
+    "security.api_keys",
+    key({ repositories: ["a/*"] }),
+    key({ repositories: ["a/b"] }),
+    [revokes],
+    [weakens],
+    { system: "maif" },
+  ],
   [
     "security.api_keys",
     key({ ip_allowlist: ["10.0.0.0/8"] }),
@@ -105,9 +122,9 @@ const cases: [string, unknown, unknown, string[], string[], Record<string, unkno
     key({ collections: ["a"], key_value_prefixes: ["a/"] }),
     key({ collections: ["a"] }),
     [revokes],
-    [],
+    [weakens],
   ],
-  ["security.rbac.roles", role("*"), role("read"), [revokes], [], { security: { api_keys: key() } }],
+  ["security.rbac.roles", role("*"), role("read"), [revokes], [weakens], { security: { api_keys: key() } }],
   ["security.rbac.roles", undefined, role("read"), [], [], { security: { api_keys: key() } }],
   ["security.auth.enabled", false, true, [revokes], [weakens]],
   ["security.auth.providers", [{ type: "jwt" }], [{ type: "jwt", issuer: "a" }], [revokes], [weakens]],
@@ -151,8 +168,52 @@ const cases: [string, unknown, unknown, string[], string[], Record<string, unkno
   ["artifacts.quotas", quota("1Gi"), quota("1Gi", "*"), [revokes], []],
   ["artifacts.upstreams", upstream(), upstream({ keep_pulled_within: "60s" }), [deletes], []],
   ["artifacts.upstreams", upstream(), upstream({ unprefixed_repositories: ["acme/*"] }), [deletes], [revokes]],
-  ["artifacts.upstreams", upstream({ unprefixed_repositories: ["acme/*"] }), [], [revokes], [deletes]],
-  ["artifacts.upstreams", upstream(), [], [deletes, revokes], [], retention],
+  ["artifacts.upstreams", upstream({ unprefixed_repositories: ["acme/*"] }), [], [revokes], [deletes, warns]],
+  ["artifacts.upstreams", upstream(), [], [deletes, revokes], [warns], retention],
+  ["artifacts.upstreams", upstream(), [], [revokes], [warns], retainIn("team/*")],
+  ["artifacts.upstreams", upstream(), [], [deletes, revokes], [revokes], retainIn("one.test/app")],
+  ["artifacts.external_url", undefined, "https://registry.test", [revokes], [revokes]],
+  ["artifacts.storage.s3.access_key_id", "id", undefined, [revokes], [], { artifacts: { storage: { backend: "s3" } } }],
+  ["vectors.embedding.model", "a", "b", [revokes], [revokes], embedding],
+  ["vectors.embedding.api_key", text, undefined, [revokes], [], embedding],
+  ["vectors.embedding.api_key", text, `${text}2`, [], [], embedding],
+  ["vectors.embedding.url", "http://a.test", "http://b.test", [warns], [warns]],
+  ["vectors.embedding", undefined, { url: "http://a.test", model: "a" }, [], [revokes, revokes]],
+  ["inference.backends", backend({ api_key: text }), backend(), [revokes], []],
+  ["inference.backends", backend(), backend({ url: "http://b.test" }), [warns], [warns]],
+  ["inference.aliases", [], alias("chat", "a"), [warns], [revokes], preload],
+  ["inference.aliases", [], alias("Tiny:latest", "a"), [deletes], [revokes], preload],
+  ["inference.aliases", [], alias("tiny", "tiny", "a"), [warns], [revokes], preload],
+  ["inference.aliases", alias("chat", "a", "b"), alias("chat", "b", "a"), [warns], [warns]],
+  ["inference.model_server.environment", {}, { OLLAMA_MODELS: "/models" }, [deletes], [deletes], managed],
+  ["inference.model_server.environment", {}, { OLLAMA_DEBUG: "1" }, [], [], managed],
+  ["inference.model_server.managed", true, false, [revokes], []],
+  ["security.api_keys", key(), key({ collections: ["*"] }), [revokes], [weakens], grape],
+  ["security.api_keys", key({ filter: { a: 1 } }), key({ filter: { a: 1 }, collections: ["*"] }), [], [], grape],
+  ["security.api_keys", key(), key({ repositories: ["*"] }), [], [], { system: "maif" }],
+  ["security.api_keys", key(), key({ task_types: ["build"] }), [revokes], [weakens]],
+  ["security.api_keys", key(), key({ key_value_prefixes: ["*"] }), [revokes], [weakens]],
+  ["security.api_keys", key({ expires_at: "2020-01-01" }), [], [], []],
+  ["security.api_keys", key({ expires_at: "2999-01-01" }), [], [revokes], []],
+  [
+    "security.rbac.roles",
+    [],
+    [{ name: "read", permissions: ["tasks:read"] }],
+    [revokes],
+    [revokes],
+    { security: { api_keys: key({ permissions: ["read"] }) } },
+  ],
+  ["backup.schedule", "0 2 * * *", "0 * * * *", [], [weakens], backups],
+  ["backup.schedule", "0 */6 * * *", "0 */2 * * *", [], [weakens], backups],
+  ["backup.schedule", "@weekly", "0 2,14 * * *", [], [weakens], backups],
+  [
+    "backup.storage.access_key_id",
+    "id",
+    undefined,
+    [weakens],
+    [],
+    { backup: { enabled: true, storage: { type: "s3" } } },
+  ],
   ["load_balancer.https_port", 443, 8443, [revokes], [revokes]],
   ["target.kubernetes.network_policies.client_namespaces", [], ["shop"], [revokes], [weakens]],
   ["target.hosts.keep_data", true, false, [], []],
@@ -179,4 +240,8 @@ test("a sentence names the entry and what it loses", () => {
       "`repositories` of the key `ci` no longer includes `a/*`, which locks out clients that use other repositories.",
     ],
   );
+});
+
+test("a limit that had no value is set, not lowered", () => {
+  assert.match(change("artifacts.retention.max_age", undefined, "30d")[0]?.reason ?? "", /max_age is set, which/);
 });

@@ -119,11 +119,13 @@ export function summarize(findings: readonly Finding[]): Finding {
 
 /** A weakened protection is a warning, and the other impacts are verdicts. Each is reported once. */
 export function reportImpacts(impacts: readonly FoundImpact[]): { findings: Finding[]; warnings: string[] } {
-  const findings = impacts.flatMap(({ kind, reason }) =>
-    kind === "weakens-protection" ? [] : [{ verdict: kind, reason }],
-  );
-  const warnings = impacts.filter(({ kind }) => kind === "weakens-protection").map(({ reason }) => reason);
+  const findings = impacts.flatMap(({ kind, reason }) => (isWarning(kind) ? [] : [{ verdict: kind, reason }]));
+  const warnings = impacts.filter(({ kind }) => isWarning(kind)).map(({ reason }) => reason);
   return { findings, warnings: [...new Set(warnings)] };
+}
+
+function isWarning(kind: FoundImpact["kind"]): kind is "weakens-protection" | "depends-on-data" {
+  return kind === "weakens-protection" || kind === "depends-on-data";
 }
 
 export function unknownFindings(reasons: readonly string[]): Finding[] {

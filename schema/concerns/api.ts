@@ -93,7 +93,7 @@ export const api = section(
       apply: "hot",
       impact: [
         locksOut(
-          onlyIf(filtersAddresses, reduced(coversNetwork)),
+          onlyIf("access depends on client addresses", filtersAddresses, reduced(coversNetwork)),
           "clients behind those proxies, if their address is checked",
         ),
         weakens(extended(coversNetwork), "the checks of client addresses"),

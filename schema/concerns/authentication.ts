@@ -134,7 +134,7 @@ const apiKeyProvider = section(
         description: "HTTP header that carries the API key.",
         apply: "hot",
         impact: locksOut(
-          onlyIf(({ before }) => isCustomHeader(before), changed),
+          onlyIf("it is not the default", ({ before }) => isCustomHeader(before), changed),
           "clients that send the old header",
         ),
       },

@@ -6,18 +6,16 @@ import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { absolutePath, bucketName, cron, dnsLabel } from "../kit/string-formats.ts";
 import { deletes, hides, weakens } from "../kit/impact.ts";
-import { changed, disabled, entryRemoved, lowered, raised, reduced, when, whileOn } from "../kit/triggers.ts";
+import { changed, disabled, entryRemoved, lowered, raised, reduced, removed, whileOn } from "../kit/triggers.ts";
+import { rescheduled } from "./schedule-trigger.ts";
 
 const locationImpact = weakens(
   whileOn("backup.enabled", changed),
   "backups, because the existing ones stay in the old location",
 );
 
-/** Moving a schedule to a different minute, hour or day keeps its frequency. */
-const rescheduled = when("changed to a different frequency", ({ before, after }) => {
-  const [old, now] = [before, after].map((schedule) => String(schedule).replaceAll(/(?<![\d/-])\d+(?![\d-])/g, "n"));
-  return old !== now;
-});
+/** Without an access key, the nodes depend on the host's IAM role. */
+const credentialImpact = weakens(whileOn("backup.enabled", removed), "backups, unless the host's IAM role has access");
 
 const storage = section(
   { title: "Backup storage", description: "The primary backup location. Every backup is written here first." },
@@ -71,7 +69,7 @@ const storage = section(
       description:
         "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role).",
       apply: "hot",
-      impact: "none",
+      impact: credentialImpact,
       secret: true,
       env: ["AWS_ACCESS_KEY_ID"],
     }),
@@ -165,7 +163,7 @@ const copy = section(
       description:
         "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used, not the keys of backup.storage.",
       apply: "hot",
-      impact: "none",
+      impact: credentialImpact,
       secret: true,
     }),
     secretAccessKey: option(z.string().min(1).optional(), {

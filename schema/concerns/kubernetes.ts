@@ -36,6 +36,8 @@ function hasRoute({ parents }: OptionChange): boolean {
   return parents.every((ingress) => valueAt(ingress, ["kind"]) !== "none");
 }
 
+const routeChanged = onlyIf("`kind` is not `none`", hasRoute, changed);
+
 /**
  * Returns a shared name that is in the certificates of all nodes of one domain. etcd uses it to recognize peers at any
  * address, and to reject other holders of a certificate from the same CA.
@@ -237,7 +239,7 @@ const ingress = section(
       description: "Object that exposes the API: none, an Ingress, or a Gateway API HTTPRoute.",
       apply: "hot",
       impact: locksOut(
-        onlyIf(({ before }) => before !== "none", changed),
+        onlyIf("it is not `none`", ({ before }) => before !== "none", changed),
         "clients that use the old route",
       ),
     }),
@@ -250,14 +252,14 @@ const ingress = section(
     className: option(objectName().optional(), {
       description: "Name of the IngressClass. Defaults to the Kubernetes cluster's default class.",
       apply: "hot",
-      impact: locksOut(onlyIf(hasRoute, changed), "clients that use the old address"),
+      impact: locksOut(routeChanged, "clients that use the old address"),
       example: "nginx",
     }),
     tlsSecret: option(objectName().optional(), {
       description: "Name of an existing Secret with the TLS certificate for the host name.",
       apply: "hot",
       impact: [
-        locksOut(onlyIf(hasRoute, changed), "clients that expect the old certificate or plain HTTP"),
+        locksOut(routeChanged, "clients that expect the old certificate or plain HTTP"),
         weakens(removed, "TLS"),
       ],
       example: "orders-certificate",
@@ -265,13 +267,13 @@ const ingress = section(
     gateway: option(objectName().optional(), {
       description: "Name of the existing Gateway that the HTTPRoute attaches to.",
       apply: "hot",
-      impact: locksOut(onlyIf(hasRoute, changed), "clients that use the old address"),
+      impact: locksOut(routeChanged, "clients that use the old address"),
       example: "public",
     }),
     gatewayNamespace: option(dnsLabel().optional(), {
       description: "Namespace of the Gateway. Defaults to the cluster's namespace.",
       apply: "hot",
-      impact: locksOut(onlyIf(hasRoute, changed), "clients that use the old address"),
+      impact: locksOut(routeChanged, "clients that use the old address"),
       example: "gateways",
     }),
     annotations: option(z.record(labelKey(), z.string()).default({}), {

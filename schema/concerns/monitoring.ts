@@ -52,7 +52,7 @@ export const monitoring = section(
     logMaxSize: option(size({ min: "64Ki", max: "10Gi" }).default("10Mi"), {
       description: "Size at which log_file is rotated.",
       apply: "rolling",
-      impact: deletes(whileOn("monitoring.logFile", sizeLowered), "the oldest log entries sooner"),
+      impact: deletes(whileOn("monitoring.logFile", sizeLowered, "set"), "the oldest log entries sooner"),
     }),
     logBackupCount: option(z.int().min(0).max(1_000).default(10), {
       description: "Number of rotated log files to keep.",

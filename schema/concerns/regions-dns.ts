@@ -61,7 +61,7 @@ export const regionsDns = section(
         "Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies.",
       apply: "hot",
       impact: locksOut(
-        onlyIf(({ before, after }) => [before, after].includes("acm"), changed),
+        onlyIf("the old or the new value is `acm`", ({ before, after }) => [before, after].includes("acm"), changed),
         "clients that trust only the old CA",
       ),
       example: "kit",

@@ -134,7 +134,7 @@ const backups = section(
     bucket: option(bucketName().optional(), {
       description: "Backup bucket of this region. It overrides backup.storage.bucket.",
       apply: "hot",
-      impact: weakens(replaced, "backups, because the existing ones stay in the old bucket"),
+      impact: weakens(changed, "backups, because the existing ones stay in the old bucket"),
       example: "orders-backups-us-east-1",
     }),
     copyTo: option(dnsLabel().optional(), {

@@ -16,15 +16,23 @@ import {
   lowered,
   narrowed,
   reduced,
+  removed,
   replaced,
   widened,
 } from "../kit/triggers.ts";
 import {
   expiresSooner,
   identifyKey,
+  keyConfined,
   keyReplaced,
+  keyRevoked,
+  keyUnconfined,
+  permissionGained,
   permissionLost,
+  permissionShadowed,
   prefixesNarrowed,
+  prefixesWidened,
+  roleExtended,
   roleReduced,
   roleRemoved,
   signingKeyRenamed,
@@ -86,7 +94,7 @@ const user = section(
     roles: option(z.array(lowerCaseName()).max(32).default([]), {
       description: "Roles of the user. A user without roles has no permissions.",
       apply: "hot",
-      impact: locksOut(permissionLost, "clients that need those roles"),
+      impact: [locksOut(permissionLost, "clients that need those roles"), weakens(permissionGained, "authorization")],
       example: ["admin"],
     }),
   },
@@ -105,11 +113,19 @@ const role = section(
       description:
         "Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks.",
       apply: "hot",
-      impact: locksOut(roleReduced, "clients that need those permissions"),
+      impact: [locksOut(roleReduced, "clients that need those permissions"), weakens(roleExtended, "authorization")],
       example: ["data:write", "data:read", "search:execute"],
     }),
   },
 );
+
+const confinement = [
+  locksOut(
+    keyConfined,
+    "its clients from the status and admin routes, and from the key-value store except for key_value_prefixes",
+  ),
+  weakens(keyUnconfined, "the protection of the status, admin and key-value routes"),
+];
 
 const apiKey = section(
   { title: "API key", description: "An API key for an application, with its permissions and limits." },
@@ -137,7 +153,10 @@ const apiKey = section(
     permissions: option(z.array(permission()).max(128), {
       description: "Roles and permissions of the API key.",
       apply: "hot",
-      impact: locksOut(permissionLost, "clients that need those permissions"),
+      impact: [
+        locksOut(permissionLost, "clients that need those permissions"),
+        weakens(permissionGained, "authorization"),
+      ],
       example: ["writer"],
     }),
     rateLimits: section(
@@ -195,7 +214,10 @@ const apiKey = section(
             description:
               "Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed.",
             apply: "hot",
-            impact: locksOut(narrowed(coversPattern), "clients that use other models"),
+            impact: [
+              locksOut(narrowed(coversPattern), "clients that use other models"),
+              weakens(widened(coversPattern), "authorization"),
+            ],
             example: ["llama3.2:*"],
           },
         ),
@@ -210,21 +232,27 @@ const apiKey = section(
     taskTypes: option(z.array(taskType()).max(32).default([]), {
       description: "Task types that the API key may submit, claim, read and change. If empty, all types are allowed.",
       apply: "hot",
-      impact: locksOut(narrowed(), "clients that use other task types"),
+      impact: [locksOut(narrowed(), "clients that use other task types"), weakens(widened(), "authorization")],
       example: ["build"],
     }),
     keyValuePrefixes: option(z.array(z.string().min(1).max(512)).max(32).default([]), {
       description:
         "Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter.",
       apply: "hot",
-      impact: locksOut(prefixesNarrowed, "clients that use other prefixes"),
+      impact: [
+        locksOut(prefixesNarrowed, "clients that use other prefixes"),
+        weakens(prefixesWidened, "authorization"),
+      ],
       example: ["billing/"],
     }),
     repositories: option(repositoryPatterns(), {
       description:
         "Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed.",
       apply: "hot",
-      impact: locksOut(narrowed(coversPattern), "clients that use other repositories"),
+      impact: [
+        locksOut(narrowed(coversPattern), "clients that use other repositories"),
+        weakens(widened(coversPattern), "authorization"),
+      ],
       example: ["team-a/*"],
     }),
     // These two have no default, so that a config without them stays valid for older releases.
@@ -232,14 +260,22 @@ const apiKey = section(
       description:
         "Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store.",
       apply: "hot",
-      impact: locksOut(narrowed(coversPattern), "clients that use other collections"),
+      impact: [
+        locksOut(narrowed(coversPattern), "clients that use other collections"),
+        weakens(widened(coversPattern), "authorization"),
+        ...confinement,
+      ],
       example: ["docs*"],
     }),
     filter: option(z.record(z.string(), z.unknown()).optional(), {
       description:
         "A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections.",
       apply: "hot",
-      impact: locksOut(assigned, "clients that use other documents"),
+      impact: [
+        locksOut(assigned, "clients that use other documents"),
+        weakens(replaced, "the isolation of documents"),
+        ...confinement,
+      ],
       example: { tenant: "acme" },
     }),
     ipAllowlist: option(z.array(cidr()).max(256).default([]), {
@@ -255,7 +291,10 @@ const apiKey = section(
       description:
         "Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires.",
       apply: "hot",
-      impact: locksOut(expiresSooner, "its clients from that time on"),
+      impact: [
+        locksOut(expiresSooner, "its clients from that time on"),
+        weakens(removed, "authentication, because the key never expires"),
+      ],
       example: "2027-12-31T23:59:59Z",
     }),
   },
@@ -284,7 +323,10 @@ const rbac = section(
       {
         description: "Role definitions. Setting this list replaces all default roles.",
         apply: "hot",
-        impact: locksOut(roleRemoved, "the affected clients"),
+        impact: [
+          locksOut(roleRemoved, "the affected clients"),
+          locksOut(permissionShadowed, "clients that have that permission"),
+        ],
         entries: { noun: "role", field: "name" },
       },
     ),
@@ -391,7 +433,7 @@ export const security = section(
     apiKeys: option(z.array(apiKey).max(1_000).default([]), {
       description: "API keys that clients can authenticate with.",
       apply: "hot",
-      impact: locksOut(entryRemoved("revoked"), "the affected clients"),
+      impact: locksOut(keyRevoked, "the affected clients"),
       entries: { noun: "key", field: "name", identify: identifyKey },
     }),
     apiKeysFile: option(absolutePath().optional(), {

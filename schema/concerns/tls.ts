@@ -20,7 +20,11 @@ interface TlsSectionOptions extends SectionDetails {
 }
 
 function whileEnabled(trigger: Trigger): Trigger {
-  return onlyIf(({ parents }) => parents.every((parent) => valueAt(parent, ["enabled"]) === true), trigger);
+  return onlyIf(
+    "`enabled` is true",
+    ({ parents }) => parents.every((parent) => valueAt(parent, ["enabled"]) === true),
+    trigger,
+  );
 }
 
 function verifiesPeer({ parents }: OptionChange): boolean {
@@ -62,7 +66,7 @@ export function tls(options: TlsSectionOptions) {
         description: "Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs.",
         apply: "rolling",
         impact: forClients(
-          whileEnabled(onlyIf(verifiesPeer, changed)),
+          whileEnabled(onlyIf("`verify_peer` is true", verifiesPeer, changed)),
           "clients whose certificate only the old CA has signed",
         ),
         reads: "file",

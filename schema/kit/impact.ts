@@ -1,6 +1,7 @@
 /** Declares what a change to an option does to data, clients and protections. Previews and the reference read it. */
 
-export type ImpactKind = "deletes-data" | "revokes-access" | "weakens-protection";
+/** `depends-on-data` is a warning: the change is usually harmless, and only the cluster's data could show that it is not. */
+export type ImpactKind = "deletes-data" | "revokes-access" | "weakens-protection" | "depends-on-data";
 
 /** A change to one option. Unset values are replaced with their implicit ones. */
 export interface OptionChange {
@@ -60,6 +61,11 @@ export function weakens(when: Trigger, protection: string): Impact {
   return { kind: "weakens-protection", when, effect: `weakens ${protection}` };
 }
 
+/** @param effect starts with a verb, and names the data that it depends on */
+export function warns(when: Trigger, effect: string): Impact {
+  return { kind: "depends-on-data", when, effect };
+}
+
 export function toImpacts(declaration: ImpactDeclaration): readonly Impact[] {
   return typeof declaration === "string" ? [] : [declaration].flat();
 }
@@ -67,6 +73,8 @@ export function toImpacts(declaration: ImpactDeclaration): readonly Impact[] {
 /** Returns the declaration as the reference shows it: `if lowered, deletes older backups`. */
 export function describeImpact(declaration: ImpactDeclaration): string {
   if (declaration === "list") return "see the list";
-  const impacts = toImpacts(declaration).map(({ when, effect }) => `if ${when.label}, ${effect}`);
+  const impacts = toImpacts(declaration).map(
+    ({ kind, when, effect }) => `if ${when.label}, ${effect}${kind === "depends-on-data" ? " (a warning)" : ""}`,
+  );
   return impacts.length === 0 ? "none" : impacts.join("; ");
 }

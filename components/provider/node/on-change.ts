@@ -15,6 +15,7 @@ export const impactPrefixes: Readonly<Record<ImpactKind, string>> = {
   "deletes-data": "this change deletes data: ",
   "revokes-access": "this change revokes access: ",
   "weakens-protection": "this change weakens a protection: ",
+  "depends-on-data": "this change may affect existing data: ",
 };
 
 /**

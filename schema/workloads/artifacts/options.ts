@@ -15,7 +15,7 @@ import { matching } from "../../kit/matching.ts";
 import { immutableTags, tagRetention } from "./tag-options.ts";
 import { upstream } from "./upstreams.ts";
 import { coversPattern } from "../../kit/covers.ts";
-import { deletes, hides, locksOut, weakens } from "../../kit/impact.ts";
+import { deletes, hides, locksOut, warns, weakens } from "../../kit/impact.ts";
 import {
   assigned,
   changed,
@@ -27,16 +27,18 @@ import {
   movedTowards,
   raised,
   reduced,
-  replaced,
+  removed,
   sizeLowered,
   when,
   whileOn,
 } from "../../kit/triggers.ts";
 import {
   cacheExpires,
+  collidingUpstreamAdded,
   immutableTagsExpire,
   immutableTagsReduced,
   maxAgeRemoved,
+  otherUpstreamAdded,
   quotaTightened,
   tagRulesTightened,
   unprefixedUpstreamAdded,
@@ -51,6 +53,7 @@ const placementOption = (description: string) =>
         whileOn(
           "multiRegion",
           when("restricted", ({ after }) => after !== "anywhere"),
+          "set",
         ),
         "clients in the excluded regions",
       ),
@@ -112,7 +115,7 @@ const s3 = section(
     accessKeyId: option(z.string().min(1).optional(), {
       description: "Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used.",
       apply: "rolling",
-      impact: "none",
+      impact: locksOut(removed, "all clients, unless the default credential chain has access to the bucket"),
       secret: true,
     }),
     secretAccessKey: option(z.string().min(1).optional(), {
@@ -161,7 +164,7 @@ const placement = section(
       description: "Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards.",
       apply: "hot",
       impact: [
-        locksOut(whileOn("multiRegion", extended(coversPattern)), "clients in the excluded regions"),
+        locksOut(whileOn("multiRegion", extended(coversPattern), "set"), "clients in the excluded regions"),
         weakens(reduced(coversPattern), "data residency"),
       ],
       example: ["hr/*"],
@@ -170,7 +173,7 @@ const placement = section(
       description: "Repositories of the class `compliance`, which takes precedence over `sensitive`.",
       apply: "hot",
       impact: [
-        locksOut(whileOn("multiRegion", extended(coversPattern)), "clients in the excluded regions"),
+        locksOut(whileOn("multiRegion", extended(coversPattern), "set"), "clients in the excluded regions"),
         weakens(reduced(coversPattern), "data residency"),
       ],
       example: ["eu/*"],
@@ -190,8 +193,8 @@ const placement = section(
         "The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`.",
       apply: "hot",
       impact: [
-        locksOut(whileOn("multiRegion", changed), "clients in the excluded regions"),
-        weakens(whileOn("multiRegion", changed), "data residency"),
+        locksOut(whileOn("multiRegion", changed, "set"), "clients in the excluded regions"),
+        weakens(whileOn("multiRegion", changed, "set"), "data residency"),
       ],
       example: ["frankfurt"],
     }),
@@ -419,6 +422,8 @@ export const artifacts = section(
       impact: [
         deletes(cacheExpires, "the cached images that those rules do not keep"),
         hides(unprefixedUpstreamAdded, "the local repositories with those names"),
+        locksOut(collidingUpstreamAdded, "clients that push to them, because they become a cache"),
+        warns(otherUpstreamAdded, "turns any local repository with that prefix into a cache that rejects pushes"),
         locksOut(entryRemoved(), "the affected clients"),
       ],
       entries: { noun: "upstream", field: "registry" },
@@ -434,7 +439,7 @@ export const artifacts = section(
       description:
         "The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it.",
       apply: "hot",
-      impact: locksOut(replaced, "clients that can reach only the old URL"),
+      impact: locksOut(changed, "clients that cannot reach the new URL"),
       example: "https://registry.example.com",
     }),
     storage: storage.prefault({}),

@@ -7,6 +7,7 @@ import { valueAt } from "../../kit/problems.ts";
 import { parseSize } from "../../kit/size.ts";
 import { entryAdded, entryRemoved, getValues, onlyIf, quote, removed } from "../../kit/triggers.ts";
 import type { TagRule, TagSelector } from "./tag-options.ts";
+import { getCachePrefix, type UpstreamOptions } from "./upstreams.ts";
 
 function coversAll(outer: readonly string[], inner: readonly string[]): boolean {
   return listUncovered(outer, inner, coversPattern).length === 0;
@@ -120,7 +121,11 @@ export const immutableTagsExpire: Trigger = immutabilityLost(
 );
 
 /** Without `max_age`, an image goes with its last expired tag, and `keep_versions` also applies to pushes by digest. */
-export const maxAgeRemoved: Trigger = onlyIf((change) => Object.values(getRetention(change)).includes(true), removed);
+export const maxAgeRemoved: Trigger = onlyIf(
+  "`keep_versions` or `tags` is set",
+  (change) => Object.values(getRetention(change)).includes(true),
+  removed,
+);
 
 interface Quota {
   repositories: string[];
@@ -142,11 +147,44 @@ export const quotaTightened: Trigger = {
 };
 
 /** The cache of a removed upstream becomes ordinary repositories, to which the retention rules apply. */
-export const cacheExpires: Trigger = entryRemoved("removed while retention is configured", (_upstream, change) =>
-  Object.values(getRetention(change)).includes(true),
+export const cacheExpires: Trigger = entryRemoved("removed while retention is configured", {
+  label: "whose prefix a retention rule can match",
+  matches: (upstream, change) => {
+    const cache = [`${getCachePrefix(upstream as UpstreamOptions)}*`];
+    const rules = toList<TagRule>(getValues(change, "artifacts.retention.tags")[1]);
+    return getRetention(change).expiresUntagged || rules.some(({ repositories }) => mayOverlap(repositories, cache));
+  },
+});
+
+export const unprefixedUpstreamAdded: Trigger = entryAdded("added with unprefixed_repositories", {
+  label: "with `unprefixed_repositories`",
+  matches: (upstream) => valueAt(upstream, ["unprefixedRepositories"]) !== undefined,
+});
+
+const listsWithRepositories = [
+  "artifacts.immutableTags",
+  "artifacts.retention.tags",
+  "artifacts.quotas",
+  "security.apiKeys",
+];
+
+/** Only the old config counts, because the new one may name the prefix to configure the cache. */
+function hasLocalRepositories(upstream: unknown, change: OptionChange): boolean {
+  const getOld = (path: string): unknown[] => toList(getValues(change, path)[0]);
+  const ofEntries = listsWithRepositories.flatMap(getOld).flatMap((entry) => toList(valueAt(entry, ["repositories"])));
+  const prefix = getCachePrefix(upstream as UpstreamOptions);
+  return [...ofEntries, ...getOld("artifacts.publicRepositories")].some((name) => String(name).startsWith(prefix));
+}
+
+export const collidingUpstreamAdded: Trigger = entryAdded(
+  "added although repositories with that prefix are configured",
+  {
+    label: "whose prefix a key, a rule, a quota or `public_repositories` already names",
+    matches: hasLocalRepositories,
+  },
 );
 
-export const unprefixedUpstreamAdded: Trigger = entryAdded(
-  "added with unprefixed_repositories",
-  (upstream) => valueAt(upstream, ["unprefixedRepositories"]) !== undefined,
-);
+export const otherUpstreamAdded: Trigger = entryAdded("added", {
+  label: "with any other prefix",
+  matches: (upstream, change) => !hasLocalRepositories(upstream, change),
+});

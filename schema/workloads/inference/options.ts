@@ -10,8 +10,9 @@ import { size } from "../../kit/size.ts";
 import { absolutePath, dnsLabel, port, token } from "../../kit/string-formats.ts";
 import { matching } from "../../kit/matching.ts";
 import { coversPattern } from "../../kit/covers.ts";
-import { locksOut, weakens } from "../../kit/impact.ts";
+import { hides, locksOut, warns, weakens } from "../../kit/impact.ts";
 import {
+  changed,
   disabled,
   enabled,
   entryRemoved,
@@ -19,9 +20,11 @@ import {
   lowered,
   narrowed,
   reduced,
+  removed,
   sizeLowered,
   when,
 } from "../../kit/triggers.ts";
+import { collidingAliasAdded, firstModelChanged, modelsDirectoryChanged, otherAliasAdded } from "./triggers.ts";
 
 /** An Ollama model name, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>
@@ -51,7 +54,7 @@ const backend = section(
         "Base URL of the model server. Its path is prepended to every request. Other nodes reach a loopback URL through this node, and connect to any other URL directly.",
       example: "http://127.0.0.1:11434",
       apply: "hot",
-      impact: "none",
+      impact: warns(changed, "hides any model that only the old server has"),
     }),
     api: option(z.enum(["ollama", "openai"]).optional(), {
       description:
@@ -67,7 +70,7 @@ const backend = section(
       description:
         "Bearer token that the node sends with every request to the model server. Nodes that do not have the server in their own config reach it through this node.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(removed, "clients of the models that only this server has"),
       secret: true,
     }),
     tier: option(z.int().min(1).max(100).optional(), {
@@ -135,7 +138,10 @@ const alias = section(
         "Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one.",
       example: ["llama3.1:8b", "meta-llama/Llama-3.1-8B-Instruct"],
       apply: "hot",
-      impact: locksOut(reduced(), "clients that cannot use the remaining models"),
+      impact: [
+        locksOut(reduced(), "clients that cannot use the remaining models"),
+        warns(firstModelChanged, "makes new embeddings incompatible with any that clients have stored"),
+      ],
     }),
   },
 );
@@ -149,7 +155,7 @@ const modelServer = section(
     managed: option(z.boolean().default(false), {
       description: "Starts `ollama serve` with the node. If false, the model servers must already be running.",
       apply: "rolling",
-      impact: "none",
+      impact: locksOut(disabled, "clients of its models, unless you run the model server yourself"),
     }),
     binary: option(absolutePath().optional(), {
       description: "Path of the Ollama executable. Defaults to QUORUMKIT_OLLAMA, then to `ollama` on the PATH.",
@@ -181,7 +187,7 @@ const modelServer = section(
         description:
           "Additional environment variables for Ollama, for example CUDA_VISIBLE_DEVICES. They override the defaults OLLAMA_NUM_PARALLEL=2 and OLLAMA_NO_CLOUD=1.",
         apply: "rolling",
-        impact: "none",
+        impact: hides(modelsDirectoryChanged, "the models in the old directory"),
         example: { OLLAMA_NUM_PARALLEL: "4" },
       },
     ),
@@ -390,7 +396,11 @@ export const inference = section(
       description: "Additional names for models.",
       example: [{ name: "chat", models: ["llama3.1:8b"] }],
       apply: "hot",
-      impact: locksOut(entryRemoved(), "the affected clients"),
+      impact: [
+        locksOut(entryRemoved(), "the affected clients"),
+        hides(collidingAliasAdded, "that model"),
+        warns(otherAliasAdded, "hides any installed model with the same name"),
+      ],
       entries: { noun: "model name", field: "name" },
     }),
     modelServer: modelServer.prefault({}),

@@ -6,8 +6,8 @@ import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, pemCertificate } from "../../kit/string-formats.ts";
 import { matching } from "../../kit/matching.ts";
-import { deletes, hides, locksOut, weakens } from "../../kit/impact.ts";
-import { changed, lowered, removed, sizeLowered, when } from "../../kit/triggers.ts";
+import { deletes, hides, locksOut, warns, weakens } from "../../kit/impact.ts";
+import { changed, lowered, redirected, removed, replaced, sizeLowered, when } from "../../kit/triggers.ts";
 
 const cacheSize = () => size({ min: "1Mi", max: "1Ti" });
 
@@ -237,25 +237,29 @@ const embedding = section(
       description:
         "Base URL of the embedding endpoint, without `/embeddings`. If unset, text is searched by keyword only.",
       apply: "hot",
-      impact: locksOut(removed, "clients that send text without a vector"),
+      impact: [
+        locksOut(removed, "clients that send text without a vector"),
+        warns(redirected, "makes the existing collections unusable by text unless the endpoint has the same model"),
+      ],
       example: "http://127.0.0.1:11434/v1",
     }),
     model: option(z.string().min(1).max(256).optional(), {
-      description: "Embedding model for new collections. A collection keeps the model that it was created with.",
+      description:
+        "Embedding model. A collection keeps the model that it was created with, and rejects text without a vector while this option names a different one.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(replaced, "clients that search or write the existing collections by text"),
       example: "all-minilm",
     }),
     apiKey: option(matching(/^[!-~]+$/, "printable ASCII characters without spaces").optional(), {
       description: "API key that is sent to the embedding endpoint as a bearer token.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(removed, "clients that send text without a vector"),
       secret: true,
     }),
     caCertificate: option(pemCertificate().optional(), {
       description: "The CA certificate (PEM) of an https endpoint with a private CA.",
       apply: "hot",
-      impact: "none",
+      impact: locksOut(removed, "clients that send text without a vector"),
       example: "-----BEGIN CERTIFICATE-----…",
     }),
     batchSize: option(z.int().min(1).max(2_048).default(32), {
