@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { test } from "node:test";
 import { clusterSpecSchema, readClusterArgsLeniently } from "./cluster-spec.ts";
-import { type FoundImpact, listSpecImpacts } from "./impacts.ts";
+import { type FoundImpact, listNodeImpacts, listSpecImpacts } from "./impacts.ts";
 import { toImpacts } from "./kit/impact.ts";
 import { layer } from "./kit/maps.ts";
 import { wirePath } from "./kit/naming.ts";
 import type { TargetKind } from "./kit/option.ts";
 import { findDetails, listOptions, listSections, rangeOf, typeOf, unwrap } from "./kit/walk.ts";
-import { nodeConfigSchema } from "./node-config.ts";
+import { nodeConfigSchema, readNodeConfigLeniently } from "./node-config.ts";
 import { workloads } from "./workloads/index.ts";
 
 const options = [...listOptions(clusterSpecSchema), ...listOptions(nodeConfigSchema)];
@@ -17,7 +17,7 @@ const options = [...listOptions(clusterSpecSchema), ...listOptions(nodeConfigSch
 /** Changes one option of a three-member cluster. */
 function change(option: string, from: unknown, to: unknown, rest: Record<string, unknown> = {}): FoundImpact[] {
   const system = workloads.find(({ name }) => option.startsWith(`${name}.`))?.system.name ?? "coordinator";
-  const kind: TargetKind = /^(?:target|load_balancer|observability|regions)\./.test(option)
+  const kind: TargetKind = /^(?:target|load_balancer|monitoring|observability|regions)\./.test(option)
     ? "kubernetes"
     : "local-cluster";
   const [before, after] = [from, to].map((value) => {
@@ -48,6 +48,8 @@ test("a field of a list entry has an impact only if the entries have names, and 
   }
 });
 
+const allFeatures = { backup: { enabled: true }, recovery: { enabled: true }, monitoring: { log_file: "/log" } };
+
 test("a limit whose lowering deletes data has no impact if it is raised, and still declares deletesData", () => {
   const limits = listOptions(clusterSpecSchema).filter(
     ({ path, schema, details }) =>
@@ -59,8 +61,8 @@ test("a limit whose lowering deletes data has no impact if it is raised, and sti
     const { min, max } = rangeOf(schema) ?? {};
     const [high, low] = typeOf(schema) === "duration" ? [max, min] : [max, min].map(Number);
     const reason = `${option} is lowered, which deletes ${details.deletesData?.what}.`;
-    assert.deepEqual(change(option, high, low)[0], { kind: "deletes-data", reason });
-    assert.deepEqual(change(option, low, high), [], option);
+    assert.deepEqual(change(option, high, low, allFeatures)[0], { kind: "deletes-data", reason });
+    assert.deepEqual(change(option, low, high, allFeatures), [], option);
   }
 });
 
@@ -141,11 +143,17 @@ const cases: [string, unknown, unknown, string[], string[], Record<string, unkno
     [revokes],
     { security: { auth: { enabled: true } }, api: { tls: { enabled: true } } },
   ],
-  ["backup.enabled", true, false, [weakens], []],
+  ["backup.enabled", true, false, [weakens], [deletes]],
+  ["recovery.enabled", true, false, [weakens], [deletes]],
+  ["artifacts.garbage_collection.enabled", true, false, [], [deletes]],
+  ["observability.prometheus.enabled", true, false, [weakens], [warns]],
+  ["monitoring.log_file", undefined, "/log", [warns], []],
+  ["consensus.quota", "8Gi", undefined, [revokes], []],
+  ["artifacts.public_repositories", ["a"], [], [revokes], [weakens], { security: { auth: { enabled: true } } }],
   ["backup.storage.encryption", true, false, [weakens], [], backups],
   ["backup.schedule", "0 2 * * *", "30 3 * * *", [], [], backups],
-  ["backup.retention", "7d", "168h", [], []],
-  ["backup.keep.minimum", 5, undefined, [deletes], []],
+  ["backup.retention", "7d", "168h", [], [], backups],
+  ["backup.keep.minimum", 5, undefined, [deletes], [], backups],
   ["members", 5, 3, [weakens], []],
   ["tasks.key_value.max_value_size", "1Mi", "1Ki", [revokes], [], { system: "maif" }],
   ["tasks.max_payload_size", "1Mi", "1Ki", [], [], { system: "maif" }],
@@ -234,7 +242,7 @@ for (const [option, from, to, forward, reverse, rest] of cases) {
 test("a sentence names the entry and what it loses", () => {
   const before = [...key({ repositories: ["a/*", "b"] }), ...key({ name: "x" }), ...key({ name: "y" })];
   assert.deepEqual(
-    change("security.api_keys", before, key({ repositories: ["b"] })).map(({ reason }) => reason),
+    change("security.api_keys", before, key({ repositories: ["b"] }), { system: "maif" }).map(({ reason }) => reason),
     [
       "The keys `x`, `y` are revoked, which locks out the affected clients.",
       "`repositories` of the key `ci` no longer includes `a/*`, which locks out clients that use other repositories.",
@@ -245,3 +253,32 @@ test("a sentence names the entry and what it loses", () => {
 test("a limit that had no value is set, not lowered", () => {
   assert.match(change("artifacts.retention.max_age", undefined, "30d")[0]?.reason ?? "", /max_age is set, which/);
 });
+
+const copy = (fields: object = {}) => ({ name: "far", type: "filesystem", path: "/far", ...fields });
+const bucketCopy = { name: "cloud", type: "s3", bucket: "cloud" };
+
+/** A system, and two configs that differ in an option that both ignore. */
+const ignored: [string, object, object][] = [
+  ["coordinator", { backup: { retention: "365d" } }, {}],
+  ["coordinator", { consensus: { quota: "8Gi" } }, {}],
+  ["coordinator", { backup: { enabled: true, storage: { bucket: "backups" } } }, backups],
+  [
+    "coordinator",
+    { backup: { enabled: true, copies: [bucketCopy, copy({ bucket: "unused" })] } },
+    { backup: { enabled: true, copies: [copy(), bucketCopy] } },
+  ],
+  ["maif", { artifacts: { public_repositories: ["a"] } }, {}],
+  ["maif", { artifacts: { storage: { s3: { endpoint: "https://s3.test" } } } }, {}],
+];
+
+for (const [system, ...configs] of ignored) {
+  test(`an ignored option has no impact, in a spec or in a node config: ${JSON.stringify(configs[0])}`, () => {
+    const [before, after] = configs.map((config) =>
+      readClusterArgsLeniently({ name: "shop", system, ...config }, "single-node"),
+    );
+    const [old, now] = configs.map((config) => readNodeConfigLeniently({ system, node: { id: "a" }, ...config }));
+    assert.ok(before && after && old && now);
+    assert.notDeepEqual(before, after);
+    assert.deepEqual([...listSpecImpacts(before, after), ...listNodeImpacts(old, now)], []);
+  });
+}

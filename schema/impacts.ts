@@ -2,15 +2,14 @@
 import { type ClusterSpec, clusterSpecSchema } from "./cluster-spec.ts";
 import { implicitDefaults } from "./implicit-values.ts";
 import { isEqual } from "./kit/changes.ts";
-import { diffEntries, getEntryName } from "./kit/entries.ts";
+import { diffEntries, getEntryName, toList } from "./kit/entries.ts";
 import { type ImpactKind, type OptionChange, toImpacts } from "./kit/impact.ts";
 import { wirePath } from "./kit/naming.ts";
 import { valueAt } from "./kit/problems.ts";
 import { quote } from "./kit/triggers.ts";
 import { findDetails, listOptions, type OptionNode, schemaAt, unionBranch, unwrap } from "./kit/walk.ts";
 import { type NodeConfig, nodeConfigSchema } from "./node-config.ts";
-import { workloads } from "./workloads/index.ts";
-import { keyValueSection } from "./workloads/limits.ts";
+import { ignoredByNode, ignoredBySpec, type IsIgnored, type OptionPath } from "./rules/ignored-options/lookup.ts";
 
 export interface FoundImpact {
   kind: ImpactKind;
@@ -23,17 +22,16 @@ type Pair<Value = unknown> = readonly [before: Value, after: Value];
 /** Omits `api`: the targets derive parts of it, and only the spec says whether clients reach it directly. */
 export function listNodeImpacts(before: NodeConfig, after: NodeConfig): FoundImpact[] {
   const options = listOuterOptions(nodeConfigSchema).filter(({ path }) => path[0] !== "api");
-  return compareConfigs(options, [before, after]);
+  return compareConfigs(options, [before, after], [ignoredByNode(before), ignoredByNode(after)]);
 }
 
 export function listSpecImpacts(before: ClusterSpec, after: ClusterSpec): FoundImpact[] {
   const { kind } = after.target;
-  const options = listOuterOptions(clusterSpecSchema).filter(({ path, details: { onlyOn = kind } }) => {
-    const [section, target] = wirePath(path).replaceAll("_", "-").split(".");
-    const isOtherTarget = section === "target" && path.length > 2 && target !== kind;
-    return !isOtherTarget && [onlyOn].flat().includes(kind);
-  });
-  return compareConfigs(options, [withMembership(before), withMembership(after)]);
+  const options = listOuterOptions(clusterSpecSchema).filter(({ details: { onlyOn = kind } }) =>
+    [onlyOn].flat().includes(kind),
+  );
+  const roots = [withMembership(before), withMembership(after)] as const;
+  return compareConfigs(options, roots, [ignoredBySpec(before), ignoredBySpec(after)]);
 }
 
 /** Adds the parts of a node config that implicit values depend on. */
@@ -50,22 +48,37 @@ function listOuterOptions(schema: OptionNode["schema"]): OptionNode[] {
   );
 }
 
-/** The limits of a disabled feature count too, because they apply to its existing data as soon as it is enabled again. */
-function compareConfigs(options: readonly OptionNode[], roots: Pair<NodeConfig>): FoundImpact[] {
+/**
+ * Skips the options that both configs ignore. A limit can therefore be lowered unreported while its feature is disabled, so
+ * the option that enables the feature must declare what the limit then deletes.
+ */
+function compareConfigs(
+  options: readonly OptionNode[],
+  roots: Pair<NodeConfig>,
+  ignores: Pair<IsIgnored>,
+): FoundImpact[] {
   return options.flatMap(({ path, schema }) => {
-    const subject = wirePath(path);
-    const isOtherSystem = workloads.some(({ name, system }) => name === path[0] && system.name !== roots[1].system);
-    if (isOtherSystem && !subject.startsWith(keyValueSection)) return [];
     if (isEqual(...read(roots, path))) return [];
     const [before, after] = roots.map((root) => valueAt(root, path) ?? implicitDefaults[path.join(".")]?.(root));
-    return compareOption(schema, { subject, before, after, parents: read(roots, path.slice(0, -1)), roots });
+    const change = { subject: wirePath(path), before, after, parents: read(roots, path.slice(0, -1)), roots };
+    return compareOption(schema, change, { paths: [path, path], ignores });
   });
 }
 
-function compareOption(schema: OptionNode["schema"], change: Omit<OptionChange, "entries">): FoundImpact[] {
+/** An option's paths differ between the configs if its list entry has moved. */
+interface OptionLocation {
+  paths: Pair<OptionPath>;
+  ignores: Pair<IsIgnored>;
+}
+
+function compareOption(
+  schema: OptionNode["schema"],
+  change: Omit<OptionChange, "entries">,
+  { paths, ignores }: OptionLocation,
+): FoundImpact[] {
   const { before, after, roots } = change;
   const details = findDetails(schema);
-  if (details === undefined || isEqual(before, after)) return [];
+  if (details === undefined || isEqual(before, after) || (ignores[0](paths[0]) && ignores[1](paths[1]))) return [];
   const { impact, entries } = details;
   const own = toImpacts(impact).flatMap(({ kind, when, effect }) => {
     const clause = when.describe({ ...change, entries });
@@ -75,16 +88,14 @@ function compareOption(schema: OptionNode["schema"], change: Omit<OptionChange, 
   if (entries === undefined || entrySchema === undefined) return own;
   const ofFields = diffEntries(before, after, entries).changed.flatMap((pair) => {
     const entry = `the ${entries.noun} ${quote([getEntryName(pair[0], entries)])}`;
+    const oldEntryPath = [...paths[0], toList(before).indexOf(pair[0])];
+    const newEntryPath = [...paths[1], toList(after).indexOf(pair[1])];
     return listOuterOptions(unionBranch(unwrap(entrySchema), pair[1])).flatMap(({ path, schema: field }) => {
       const [old, now] = read(pair, path);
       const parents = read(pair, path.slice(0, -1));
-      return compareOption(field, {
-        subject: `\`${wirePath(path)}\` of ${entry}`,
-        before: old,
-        after: now,
-        parents,
-        roots,
-      });
+      const subject = `\`${wirePath(path)}\` of ${entry}`;
+      const fieldPaths: Pair<OptionPath> = [oldEntryPath.concat(path), newEntryPath.concat(path)];
+      return compareOption(field, { subject, before: old, after: now, parents, roots }, { paths: fieldPaths, ignores });
     });
   });
   return [...own, ...ofFields];

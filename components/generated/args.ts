@@ -77,7 +77,7 @@ export interface TargetSingleNodeArgs {
 export interface TargetSingleNodeContainerArgs {
   /** Container image of the node. It must be on the Docker host or in a registry that the host can reach. Default: "quorumkit/node:0.3.0". Apply mode: rolling. */
   image?: string;
-  /** Host address on which the node's API is published. A non-loopback address enables authentication and TLS, unless security.auth or api.tls overrides that. Impact: if changed, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
+  /** Host address on which the node's API is published. A non-loopback address enables authentication and TLS, unless security.auth or api.tls overrides that. Impact: if changed to a specific address, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
   publishAddress?: string;
   /** Docker endpoint, in the format of DOCKER_HOST. Impact: if changed, hides the data on the old host. Default: "unix:///var/run/docker.sock". Apply mode: migrate. */
   dockerHost?: string;
@@ -125,11 +125,11 @@ export interface TargetComposeArgs {
   image?: string;
   /** Docker endpoint, in the format of DOCKER_HOST. It must be on the local host. Impact: if changed, hides the data on the old host. Default: "unix:///var/run/docker.sock". Apply mode: migrate. */
   dockerHost?: string;
-  /** Host address on which the load balancer is published. Use 0.0.0.0 for all interfaces. A non-loopback address enables authentication and TLS, unless security.auth or load_balancer.tls overrides that. Impact: if changed, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
+  /** Host address on which the load balancer is published. Use 0.0.0.0 for all interfaces. A non-loopback address enables authentication and TLS, unless security.auth or load_balancer.tls overrides that. Impact: if changed to a specific address, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
   publishAddress?: string;
   /** Host address on which the web UIs of Prometheus, Alertmanager and Grafana are published. On a non-loopback address, they are served through the load balancer, with TLS and Grafana's password. Defaults to publish_address if that is a loopback address, and otherwise to 127.0.0.1. Impact: if opened to other hosts, weakens network isolation. Apply mode: rolling. */
   pagesAddress?: string;
-  /** Host port for the API of the first node, published only on the loopback address. The other nodes use the following ports. Impact: if changed, locks out clients that connect to the old ports. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
+  /** Host port for the API of the first node, published only on the loopback address. The other nodes use the following ports. Impact: if changed while clients connect to the nodes, locks out clients that connect to the old ports. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
   nodePort?: number;
   /** Subnet of the container network. If unset, Docker chooses one. Apply mode: migrate. */
   subnet?: string;
@@ -260,17 +260,17 @@ export interface TargetKubernetesNetworkPoliciesArgs {
 
 /** Exposes the API under a host name, in addition to or instead of a LoadBalancer Service. */
 export interface TargetKubernetesIngressArgs {
-  /** Object that exposes the API: none, an Ingress, or a Gateway API HTTPRoute. Impact: if changed, locks out clients that use the old route. Default: "none". Apply mode: hot. */
+  /** Object that exposes the API: none, an Ingress, or a Gateway API HTTPRoute. Impact: if changed while it is not `none`, locks out clients that use the old route. Default: "none". Apply mode: hot. */
   kind?: "none" | "ingress" | "http-route";
   /** Host name of the Ingress or HTTPRoute. Required unless kind is `none`. Impact: if changed or removed, locks out clients that use the old host name. Apply mode: hot. */
   host?: string;
-  /** Name of the IngressClass. Defaults to the Kubernetes cluster's default class. Impact: if changed, locks out clients that use the old address. Apply mode: hot. */
+  /** Name of the IngressClass. Defaults to the Kubernetes cluster's default class. Impact: if changed while `kind` is not `none`, locks out clients that use the old address. Apply mode: hot. */
   className?: string;
-  /** Name of an existing Secret with the TLS certificate for the host name. Impact: if changed, locks out clients that expect the old certificate or plain HTTP; if removed, weakens TLS. Apply mode: hot. */
+  /** Name of an existing Secret with the TLS certificate for the host name. Impact: if changed while `kind` is not `none`, locks out clients that expect the old certificate or plain HTTP; if removed, weakens TLS. Apply mode: hot. */
   tlsSecret?: string;
-  /** Name of the existing Gateway that the HTTPRoute attaches to. Impact: if changed, locks out clients that use the old address. Apply mode: hot. */
+  /** Name of the existing Gateway that the HTTPRoute attaches to. Impact: if changed while `kind` is not `none`, locks out clients that use the old address. Apply mode: hot. */
   gateway?: string;
-  /** Namespace of the Gateway. Defaults to the cluster's namespace. Impact: if changed, locks out clients that use the old address. Apply mode: hot. */
+  /** Namespace of the Gateway. Defaults to the cluster's namespace. Impact: if changed while `kind` is not `none`, locks out clients that use the old address. Apply mode: hot. */
   gatewayNamespace?: string;
   /** Annotations of the Ingress or HTTPRoute, for example to configure an ingress controller. Default: {}. Apply mode: hot. */
   annotations?: Record<string, string>;
@@ -352,7 +352,7 @@ export interface TargetHostsBinariesArgs {
 export interface TargetHostsFirewallArgs {
   /** Installs the rules on every host. They have their own table, and do not affect other ports. Impact: if enabled, locks out other hosts from the private ports; if disabled, weakens network isolation. Default: false. Apply mode: hot. Must not be an Output on: hosts. */
   enabled?: boolean;
-  /** Networks that may reach the private ports in addition to the hosts, such as that of your Prometheus. Impact: if reduced, locks out those networks from the private ports; if extended, weakens network isolation. Default: []. Apply mode: hot. */
+  /** Networks that may reach the private ports in addition to the hosts, such as that of your Prometheus. Impact: if reduced while `target.hosts.firewall.enabled` is true, locks out those networks from the private ports; if extended while `target.hosts.firewall.enabled` is true, weakens network isolation. Default: []. Apply mode: hot. */
   allow?: string[];
 }
 
@@ -370,18 +370,18 @@ export interface PlacementArgs {
 
 /** The listeners and request limits of the node's HTTP API. */
 export interface ApiArgs {
-  /** IP address or host name that the API binds to. Use 0.0.0.0 for all interfaces. Impact: if changed, locks out clients that use the old address; if opened to other hosts, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
+  /** IP address or host name that the API binds to. Use 0.0.0.0 for all interfaces. Impact: if changed to a specific address while clients connect to the nodes, locks out clients that use the old address; if opened to other hosts while clients connect to the nodes, weakens network isolation. Default: "127.0.0.1". Apply mode: rolling. */
   host?: Input<string>;
-  /** Port of the HTTP API. Impact: if changed, locks out clients that connect to the old port. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
+  /** Port of the HTTP API. Impact: if changed while clients connect to the nodes, locks out clients that connect to the old port. Default: 8080. Range: 1 to 65535. Apply mode: rolling. */
   port?: Input<number>;
   tls?: Input<ApiTlsArgs>;
-  /** Port of the HTTPS API. Defaults to 8443 if TLS is enabled, and must not be set otherwise. Impact: if changed, locks out clients that connect to the old port. Range: 1 to 65535. Apply mode: rolling. */
+  /** Port of the HTTPS API. Defaults to 8443 if TLS is enabled, and must not be set otherwise. Impact: if changed while `api.tls.enabled` is true and clients connect to the nodes, locks out clients that connect to the old port. Range: 1 to 65535. Apply mode: rolling. */
   tlsPort?: Input<number>;
-  /** Behavior of api.port if TLS is enabled: `redirect` sends clients to api.tls_port, `serve` keeps serving plain HTTP, and `off` closes the port. Impact: if changed towards `off`, locks out clients that use plain HTTP; if set to `serve`, weakens TLS. Default: "redirect". Apply mode: rolling. */
+  /** Behavior of api.port if TLS is enabled: `redirect` sends clients to api.tls_port, `serve` keeps serving plain HTTP, and `off` closes the port. Impact: if changed towards `off` while `api.tls.enabled` is true and clients connect to the nodes, locks out clients that use plain HTTP; if set to `serve` while `api.tls.enabled` is true, weakens TLS. Default: "redirect". Apply mode: rolling. */
   plainHttp?: Input<"redirect" | "serve" | "off">;
-  /** Additional names to accept in the Host header while security.auth is disabled, for example the name that a local reverse proxy forwards. Loopback names, api.host and node.address are always accepted. If the list is empty, a node that listens on a non-loopback address accepts any name. Impact: if narrowed, locks out clients that use other host names. Default: []. Apply mode: hot. */
+  /** Additional names to accept in the Host header while security.auth is disabled, for example the name that a local reverse proxy forwards. Loopback names, api.host and node.address are always accepted. If the list is empty, a node that listens on a non-loopback address accepts any name. Impact: if narrowed while authentication is disabled, locks out clients that use other host names. Default: []. Apply mode: hot. */
   allowedHosts?: Input<Input<string>[]>;
-  /** Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted. Impact: if reduced, locks out clients behind those proxies, if their address is checked; if extended, weakens the checks of client addresses. Default: []. Apply mode: hot. */
+  /** Networks, IP addresses and host names of the proxies whose X-Forwarded-For and X-Forwarded-Proto headers are trusted. Host names are resolved periodically, and only the resulting addresses are trusted. Impact: if reduced while access depends on client addresses, locks out clients behind those proxies, if their address is checked; if extended, weakens the checks of client addresses. Default: []. Apply mode: hot. */
   trustedProxies?: Input<Input<string>[]>;
   /** Maximum size of a request body. Streamed uploads of artifacts and models have separate limits. Impact: if lowered, locks out clients that send larger requests. Default: "1Mi". Range: 1Ki to 1Gi. Apply mode: rolling. */
   bodyLimit?: Input<string>;
@@ -399,17 +399,17 @@ export interface ApiArgs {
 
 /** HTTPS on api.tls_port. */
 export interface ApiTlsArgs {
-  /** Enables HTTPS on api.tls_port. In a cluster spec, it defaults to true if other hosts can reach the API and the cluster has no load balancer or Ingress. If no certificate is set, quorumkit issues one. Impact: if enabled, locks out clients that use plain HTTP; if disabled, locks out clients that use HTTPS; if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
+  /** Enables HTTPS on api.tls_port. In a cluster spec, it defaults to true if other hosts can reach the API and the cluster has no load balancer or Ingress. If no certificate is set, quorumkit issues one. Impact: if enabled while clients connect to the nodes, locks out clients that use plain HTTP; if disabled while clients connect to the nodes, locks out clients that use HTTPS; if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
   enabled?: Input<boolean>;
-  /** Path of the PEM certificate, including any intermediate certificates. Impact: if changed, locks out clients that do not trust the new certificate. Apply mode: rolling. */
+  /** Path of the PEM certificate, including any intermediate certificates. Impact: if changed while `enabled` is true and clients connect to the nodes, locks out clients that do not trust the new certificate. Apply mode: rolling. */
   certFile?: Input<string>;
   /** Path of the certificate's PEM private key. Apply mode: rolling. */
   keyFile?: Input<string>;
-  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Impact: if changed, locks out clients whose certificate only the old CA has signed. Apply mode: rolling. */
+  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Impact: if changed while `verify_peer` is true and `enabled` is true and clients connect to the nodes, locks out clients whose certificate only the old CA has signed. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Impact: if enabled, locks out clients without a certificate; if disabled, weakens the authentication of peers. Default: false. Apply mode: rolling. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Impact: if enabled while `enabled` is true and clients connect to the nodes, locks out clients without a certificate; if disabled while `enabled` is true, weakens the authentication of peers. Default: false. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.3`, locks out clients that support only TLS 1.2; if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.3` while `enabled` is true and clients connect to the nodes, locks out clients that support only TLS 1.2; if changed towards `TLSv1.2` while `enabled` is true, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -463,9 +463,9 @@ export interface P2pTlsArgs {
   keyFile?: Input<string>;
   /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Impact: if disabled, weakens the authentication of peers. Default: true. Apply mode: rolling. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Impact: if disabled while `enabled` is true, weakens the authentication of peers. Default: true. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.2` while `enabled` is true, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -516,9 +516,9 @@ export interface ConsensusTlsArgs {
   keyFile?: Input<string>;
   /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Verifies that etcd's certificate is signed by a CA in ca_file and is valid for the endpoint's host. Disable it only for tests. Impact: if disabled, weakens the authentication of peers. Default: true. Apply mode: rolling. */
+  /** Verifies that etcd's certificate is signed by a CA in ca_file and is valid for the endpoint's host. Disable it only for tests. Impact: if disabled while `enabled` is true, weakens the authentication of peers. Default: true. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Impact: if changed towards `TLSv1.2` while `enabled` is true, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -691,7 +691,7 @@ export interface SecurityArgs {
   adminTokenFile?: Input<string>;
   /** Allows unauthenticated access to admin paths from the node's own host, if the API listens only on a loopback address. Defaults to true only if no credential is configured. Impact: if disabled, locks out local administrators without a credential; if enabled, weakens authentication. Apply mode: hot. */
   localAdmin?: Input<boolean>;
-  /** API keys that clients can authenticate with. Impact: if an entry is removed, locks out the affected clients. Default: []. Apply mode: hot. */
+  /** API keys that clients can authenticate with. Impact: if an entry that has not expired is removed, locks out the affected clients. Default: []. Apply mode: hot. */
   apiKeys?: Input<Input<SecurityApiKeysItemArgs>[]>;
   /** Path of a YAML file with additional API keys, in the same format as api_keys. It is read again on each reload. Impact: if changed or removed, locks out clients whose keys are only in the old file. Apply mode: hot. */
   apiKeysFile?: Input<string>;
@@ -712,26 +712,26 @@ export interface SecurityApiKeysItemArgs {
   key?: Input<string>;
   /** SHA-256 hash of the API key, instead of key, so that reading the config does not reveal the key. Use it only for random keys, such as those from `quorumkit hash-password --api-key`, because weak keys can be guessed from their hash. Impact: if changed or removed, locks out clients that use the old key. Apply mode: hot. Secret. */
   keyHash?: Input<string>;
-  /** Name that identifies the API key in logs and limits. Impact: if changed, locks out SQS clients that use the name as their access key ID. Apply mode: hot. */
+  /** Name that identifies the API key in logs and limits. Impact: if changed while the system is coordinator and `key` is set, locks out SQS clients that use the name as their access key ID. Apply mode: hot. */
   name: Input<string>;
-  /** Roles and permissions of the API key. Impact: if reduced, locks out clients that need those permissions. Apply mode: hot. */
+  /** Roles and permissions of the API key. Impact: if reduced, locks out clients that need those permissions; if extended, weakens authorization. Apply mode: hot. */
   permissions: Input<Input<string>[]>;
   rateLimits?: Input<SecurityApiKeysRateLimitsItemArgs>;
   quotas?: Input<SecurityApiKeysQuotasItemArgs>;
   inference?: Input<SecurityApiKeysInferenceItemArgs>;
-  /** Task types that the API key may submit, claim, read and change. If empty, all types are allowed. Impact: if narrowed, locks out clients that use other task types. Default: []. Apply mode: hot. */
+  /** Task types that the API key may submit, claim, read and change. If empty, all types are allowed. Impact: if narrowed, locks out clients that use other task types; if widened, weakens authorization. Default: []. Apply mode: hot. */
   taskTypes?: Input<Input<string>[]>;
-  /** Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter. Impact: if narrowed, locks out clients that use other prefixes. Default: []. Apply mode: hot. */
+  /** Key prefixes in the key-value store that the API key may read, write, delete, list and watch. If empty, all keys are allowed, or none if the API key has collections or filter. Impact: if narrowed, locks out clients that use other prefixes; if widened, weakens authorization. Default: []. Apply mode: hot. */
   keyValuePrefixes?: Input<Input<string>[]>;
-  /** Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed. Impact: if narrowed, locks out clients that use other repositories. Default: []. Apply mode: hot. */
+  /** Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed. Impact: if narrowed, locks out clients that use other repositories; if widened, weakens authorization. Default: []. Apply mode: hot. */
   repositories?: Input<Input<string>[]>;
-  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Impact: if narrowed, locks out clients that use other collections. Apply mode: hot. */
+  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Impact: if narrowed, locks out clients that use other collections; if widened, weakens authorization; if set while the key has neither `collections` nor `filter`, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor `filter`, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
   collections?: Input<Input<string>[]>;
-  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Impact: if set or changed, locks out clients that use other documents. Apply mode: hot. */
+  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Impact: if set or changed, locks out clients that use other documents; if changed or removed, weakens the isolation of documents; if set while the key has neither `collections` nor `filter`, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor `filter`, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
   filter?: Input<Record<string, unknown>>;
   /** Networks from which the API key may be used. If empty, all networks are allowed. Impact: if narrowed, locks out clients in other networks; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   ipAllowlist?: Input<Input<string>[]>;
-  /** Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires. Impact: if set or moved to an earlier time, locks out its clients from that time on. Apply mode: hot. */
+  /** Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires. Impact: if set or moved to an earlier time, locks out its clients from that time on; if removed, weakens authentication, because the key never expires. Apply mode: hot. */
   expiresAt?: Input<string>;
 }
 
@@ -755,7 +755,7 @@ export interface SecurityApiKeysQuotasItemArgs {
 
 /** Model access and priority of this API key (system ollamamax). */
 export interface SecurityApiKeysInferenceItemArgs {
-  /** Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed. Impact: if narrowed, locks out clients that use other models. Default: []. Apply mode: hot. */
+  /** Models that the API key may list and use, with `*` as a wildcard. If empty, all models are allowed. Impact: if narrowed, locks out clients that use other models; if widened, weakens authorization. Default: []. Apply mode: hot. */
   models?: Input<Input<string>[]>;
   /** Highest queue priority for requests with this API key. A request can choose a lower one with the X-Priority header. Default: "normal". Apply mode: hot. */
   priority?: Input<"high" | "normal" | "low">;
@@ -767,7 +767,7 @@ export interface SecurityUsersItemArgs {
   username: Input<string>;
   /** Hash of the user's password (bcrypt or scrypt). Generate it with `quorumkit hash-password`. Impact: if changed, locks out clients that use the old password. Apply mode: hot. Secret. */
   passwordHash: Input<string>;
-  /** Roles of the user. A user without roles has no permissions. Impact: if reduced, locks out clients that need those roles. Default: []. Apply mode: hot. */
+  /** Roles of the user. A user without roles has no permissions. Impact: if reduced, locks out clients that need those roles; if extended, weakens authorization. Default: []. Apply mode: hot. */
   roles?: Input<Input<string>[]>;
 }
 
@@ -783,7 +783,7 @@ export interface SecurityAddressRateLimitArgs {
 export interface SecurityAuthArgs {
   /** Requires a credential for every API request except health and readiness checks. In a cluster spec, it defaults to true if other hosts can reach the cluster. Impact: if enabled, locks out clients without a credential; if disabled, weakens authentication. Default: false. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Authentication providers, tried in this order. API keys are accepted even if no provider is listed for them. Impact: if an entry is removed, locks out the affected clients. Default: []. Apply mode: hot. */
+  /** Authentication providers, tried in this order. API keys are accepted even if no provider is listed for them. Impact: if an entry other than `api_key` with the default header is removed, locks out the affected clients. Default: []. Apply mode: hot. */
   providers?: Input<Input<{ type: "jwt"; secret?: Input<string>; algorithm?: Input<"HS256" | "RS256">; publicKeyFile?: Input<string>; jwksUrl?: Input<string>; tokenLifetime?: Input<string>; issuer?: Input<string>; audience?: Input<string>; rolesClaim?: Input<string> } | { type: "oauth2"; clientId: Input<string>; clientSecret?: Input<string>; providerUrl: Input<string>; rolesClaim?: Input<string> } | { type: "api_key"; header?: Input<string> }>[]>;
   revokedTokens?: Input<SecurityAuthRevokedTokensArgs>;
 }
@@ -800,7 +800,7 @@ export interface SecurityAuthRevokedTokensArgs {
 export interface SecurityRbacArgs {
   /** Enforces role-based access control (RBAC). If false, every authenticated client has all permissions. Impact: if enabled, locks out clients that lack a permission; if disabled, weakens authorization. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Role definitions. Setting this list replaces all default roles. Impact: if an entry is removed, locks out the affected clients. Default: [{"name":"admin","permissions":["*"]},{"name":"operator","permissions":["read","inference"]},{"name":"readonly","permissions":["read"]},{"name":"worker","permissions":["tasks:work"]},{"name":"submitter","permissions":["tasks:submit","tasks:read"]}]. Apply mode: hot. */
+  /** Role definitions. Setting this list replaces all default roles. Impact: if an entry that a client may hold is removed, locks out the affected clients; if an entry that grants less than a held permission with the same name is added, locks out clients that have that permission. Default: [{"name":"admin","permissions":["*"]},{"name":"operator","permissions":["read","inference"]},{"name":"readonly","permissions":["read"]},{"name":"worker","permissions":["tasks:work"]},{"name":"submitter","permissions":["tasks:submit","tasks:read"]}]. Apply mode: hot. */
   roles?: Input<Input<SecurityRbacRolesItemArgs>[]>;
 }
 
@@ -808,7 +808,7 @@ export interface SecurityRbacArgs {
 export interface SecurityRbacRolesItemArgs {
   /** Name of the role. Apply mode: hot. */
   name: Input<string>;
-  /** Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks. Impact: if reduced, locks out clients that need those permissions. Apply mode: hot. */
+  /** Permissions of the role. For example, `*` allows everything, `data:*` all data operations, `read` all reads, and `tasks:work` claiming and finishing tasks. Impact: if reduced while a client may hold the role, locks out clients that need those permissions; if extended while a client may hold the role, weakens authorization. Apply mode: hot. */
   permissions: Input<Input<string>[]>;
 }
 
@@ -863,7 +863,7 @@ export interface NetworkConnectionPoolArgs {
 
 /** Metrics, logs, traces and alerts. */
 export interface MonitoringArgs {
-  /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Impact: if disabled, weakens alerting. Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Serves Prometheus metrics, and scrapes them on targets that have a Prometheus. Impact: if disabled, weakens alerting; if enabled, applies `monitoring.metrics_retention` to any earlier metrics (a warning). Default: true. Apply mode: rolling. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
   /** Address that the metrics endpoint binds to. Defaults to api.host. Metrics are unauthenticated, so on single-node and local-cluster it defaults to 127.0.0.1 if other hosts can reach the API. Impact: if opened to other hosts, weakens network isolation. Apply mode: rolling. */
   metricsHost?: Input<string>;
@@ -873,9 +873,9 @@ export interface MonitoringArgs {
   tls?: Input<boolean>;
   /** Minimum severity of log messages. Default: "info". Apply mode: hot. */
   logLevel?: Input<"debug" | "info" | "warn" | "error">;
-  /** Path of a file to write logs to, in addition to standard output. Apply mode: rolling. */
+  /** Path of a file to write logs to, in addition to standard output. Impact: if set or changed, applies `log_max_size` and `log_backup_count` to any log files at that path (a warning). Apply mode: rolling. */
   logFile?: Input<string>;
-  /** Size at which log_file is rotated. Impact: if lowered, deletes the oldest log entries sooner. Default: "10Mi". Range: 64Ki to 10Gi. Apply mode: rolling. */
+  /** Size at which log_file is rotated. Impact: if lowered while `monitoring.log_file` is set, deletes the oldest log entries sooner. Default: "10Mi". Range: 64Ki to 10Gi. Apply mode: rolling. */
   logMaxSize?: Input<string>;
   /** Number of rotated log files to keep. Impact: if lowered, deletes the oldest log files. Default: 10. Range: 0 to 1000. Unit: files. Apply mode: rolling. */
   logBackupCount?: Input<number>;
@@ -910,9 +910,9 @@ export interface MonitoringTracingArgs {
 
 /** Scheduled full and incremental backups of all data, stored outside the node. */
 export interface BackupArgs {
-  /** Enables scheduled backups. Impact: if disabled, weakens recovery, because no backups are taken. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Enables scheduled backups. Impact: if disabled, weakens recovery, because no backups are taken; if enabled, deletes any earlier backups that `backup.retention`, `keep` and `delta.retention` do not keep. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
-  /** Cron schedule for full backups, in UTC. Impact: if changed to a different frequency, weakens backups if they run less often. Default: "0 2 * * *". Apply mode: hot. */
+  /** Cron schedule for full backups, in UTC. Impact: if changed to a schedule that may be less frequent, weakens backups if they run less often. Default: "0 2 * * *". Apply mode: hot. */
   schedule?: Input<string>;
   /** Age at which a backup expires. The newest backup.keep.minimum full backups and the last verified one never expire. Time during which the cluster misses its schedule does not count. Impact: if lowered, deletes older backups. Default: "30d". Range: 1d to 3650d. Apply mode: hot. */
   retention?: Input<string>;
@@ -950,7 +950,7 @@ export interface BackupDeltaArgs {
 export interface BackupDrillArgs {
   /** Runs restore drills on the leader, according to the schedule. Impact: if disabled, weakens the verification of backups. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
-  /** Cron schedule for restore drills, in UTC. Impact: if changed to a different frequency, weakens the verification of backups if it runs less often. Default: "0 4 * * 0". Apply mode: hot. */
+  /** Cron schedule for restore drills, in UTC. Impact: if changed to a schedule that may be less frequent, weakens the verification of backups if it runs less often. Default: "0 4 * * 0". Apply mode: hot. */
   schedule?: Input<string>;
   /** How long a scheduled restore drill may make no progress before it fails. Half of it is the RTO target of the DrillOverTarget alert. Default: "30m". Range: 1m to 24h. Apply mode: hot. */
   timeout?: Input<string>;
@@ -958,29 +958,29 @@ export interface BackupDrillArgs {
 
 /** The primary backup location. Every backup is written here first. */
 export interface BackupStorageArgs {
-  /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Impact: if changed, weakens backups, because the existing ones stay in the old location. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Type of the backup storage: a directory (preferably on another host's disk) or an S3 bucket. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Default: "filesystem". Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   type?: Input<"filesystem" | "s3">;
-  /** Directory for backups if the type is `filesystem`. Defaults to `<data_dir>-backups`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. Must not be an Output on: compose. */
+  /** Directory for backups if the type is `filesystem`. Defaults to `<data_dir>-backups`. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. Must not be an Output on: compose. */
   path?: Input<string>;
-  /** Bucket for backups if the type is `s3`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** Bucket for backups if the type is `s3`. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   bucket?: Input<string>;
-  /** Prefix of the names of all backup objects. Defaults to the cluster name. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. Must not be an Output on: global. */
+  /** Prefix of the names of all backup objects. Defaults to the cluster name. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. Must not be an Output on: global. */
   prefix?: Input<string>;
   /** Region of the bucket. Reads for a restore follow a redirect to a different region; writes do not. Apply mode: hot. */
   region?: Input<string>;
-  /** URL of an S3-compatible service other than Amazon S3. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** URL of an S3-compatible service other than Amazon S3. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   endpoint?: Input<string>;
   /** Sends CRC32 checksums with uploads. Some S3 services require them and others reject them. Defaults to true for Amazon S3, and to false if an endpoint is set. Apply mode: hot. */
   checksums?: Input<boolean>;
-  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role). Apply mode: hot. Secret. */
+  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used (profile, SSO, web identity, container or instance role). Impact: if removed while `backup.enabled` is true, weakens backups, unless the host's IAM role has access. Apply mode: hot. Secret. */
   accessKeyId?: Input<string>;
   /** Secret access key that belongs to access_key_id. Apply mode: hot. Secret. */
   secretAccessKey?: Input<string>;
   /** Session token of a temporary access key. It is not refreshed, so prefer a role for a running cluster. If the access key comes from AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN is used instead. Apply mode: hot. Secret. */
   sessionToken?: Input<string>;
-  /** Encrypts backups before they leave the node. Impact: if disabled, weakens the encryption of backups. Default: true. Apply mode: hot. */
+  /** Encrypts backups before they leave the node. Impact: if disabled while `backup.enabled` is true, weakens the encryption of backups. Default: true. Apply mode: hot. */
   encryption?: Input<boolean>;
-  /** Path of a file that contains the backup encryption password. If unset, the components generate a password and store it as a stack secret. Impact: if changed, weakens backups, because existing ones may need the old password. Apply mode: hot. */
+  /** Path of a file that contains the backup encryption password. If unset, the components generate a password and store it as a stack secret. Impact: if changed while `backup.storage.encryption` is true and `backup.enabled` is true, weakens backups, because existing ones may need the old password. Apply mode: hot. */
   passwordFile?: Input<string>;
   /** Additional age public keys whose private keys can decrypt the backups. Use them for a recovery key that is stored away from the cluster. Impact: if reduced, weakens backups, because those keys cannot decrypt new ones. Apply mode: hot. */
   recoveryRecipients?: Input<Input<string>[]>;
@@ -990,21 +990,21 @@ export interface BackupStorageArgs {
 export interface BackupCopiesItemArgs {
   /** Name of the copy in the status and in metrics, and for `--from` and restore.from. Apply mode: hot. */
   name: Input<string>;
-  /** Type of the location: a directory or an S3 bucket. Kubernetes supports only `s3`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** Type of the location: a directory or an S3 bucket. Kubernetes supports only `s3`. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   type: Input<"filesystem" | "s3">;
-  /** Directory of the copy. Required if the type is `filesystem`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** Directory of the copy. Required if the type is `filesystem`. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   path?: Input<string>;
-  /** Bucket of the copy. Required if the type is `s3`. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** Bucket of the copy. Required if the type is `s3`. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   bucket?: Input<string>;
-  /** Prefix of the names of all objects of the copy. Defaults to the cluster name. In standby mode, each region appends its name. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** Prefix of the names of all objects of the copy. Defaults to the cluster name. In standby mode, each region appends its name. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   prefix?: Input<string>;
   /** Region of the bucket. Apply mode: hot. */
   region?: Input<string>;
-  /** URL of an S3-compatible service other than Amazon S3. Impact: if changed, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
+  /** URL of an S3-compatible service other than Amazon S3. Impact: if changed while `backup.enabled` is true, weakens backups, because the existing ones stay in the old location. Apply mode: hot. */
   endpoint?: Input<string>;
   /** Sends CRC32 checksums with uploads. Some S3 services require them and others reject them. Defaults to true for Amazon S3, and to false if an endpoint is set. Apply mode: hot. */
   checksums?: Input<boolean>;
-  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used, not the keys of backup.storage. Apply mode: hot. Secret. */
+  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used, not the keys of backup.storage. Impact: if removed while `backup.enabled` is true, weakens backups, unless the host's IAM role has access. Apply mode: hot. Secret. */
   accessKeyId?: Input<string>;
   /** Secret access key that belongs to access_key_id. Apply mode: hot. Secret. */
   secretAccessKey?: Input<string>;
@@ -1040,13 +1040,13 @@ export interface RestoreArgs {
 
 /** Local checkpoints, and automatic recovery of crashed nodes. */
 export interface RecoveryArgs {
-  /** Keeps checkpoints on the node's own disk, so that you can return to an earlier state. Impact: if disabled, weakens local recovery. Default: false. Apply mode: hot. */
+  /** Keeps checkpoints on the node's own disk, so that you can return to an earlier state. Impact: if disabled, weakens local recovery; if enabled, deletes any earlier checkpoints beyond `recovery.max_checkpoints`. Default: false. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval. Impact: if raised, weakens local recovery. Default: "5m". Range: 10s to 24h. Apply mode: hot. */
   checkpointInterval?: Input<string>;
   /** Maximum number of checkpoints to keep. Impact: if lowered, deletes the oldest checkpoints. Default: 100. Range: 1 to 10000. Unit: checkpoints. Apply mode: hot. */
   maxCheckpoints?: Input<number>;
-  /** Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory. Impact: if changed, hides the existing checkpoints. Apply mode: rolling. */
+  /** Directory for checkpoints and for the working files of a recovery. Defaults to `recovery` in the data directory. Impact: if changed while `recovery.enabled` is true, hides the existing checkpoints. Apply mode: rolling. */
   dir?: Input<string>;
   /** Restarts a crashed node automatically. Impact: if disabled, weakens local recovery. Default: true. Apply mode: hot. */
   autoRestart?: Input<boolean>;
@@ -1196,7 +1196,7 @@ export interface TasksKeyValueArgs {
 export interface InferenceArgs {
   /** The model servers of this node. Defaults to the Ollama on the same host. Impact: if an entry is removed, locks out clients of the models that no other server has. Default: [{"name":"local","url":"http://127.0.0.1:11434","weight":1,"maxConcurrent":2}]. Apply mode: hot. */
   backends?: Input<Input<InferenceBackendsItemArgs>[]>;
-  /** Additional names for models. Impact: if an entry is removed, locks out the affected clients. Apply mode: hot. */
+  /** Additional names for models. Impact: if an entry is removed, locks out the affected clients; if an entry with the name of a model that another option lists is added, hides that model; if an entry with any other name is added, hides any installed model with the same name (a warning). Apply mode: hot. */
   aliases?: Input<Input<InferenceAliasesItemArgs>[]>;
   modelServer?: Input<InferenceModelServerArgs>;
   /** How a model server is chosen. `model_affinity` picks the least loaded server that has the model loaded, `least_loaded` the least loaded server overall, and `round_robin` each server in turn. Default: "model_affinity". Apply mode: hot. */
@@ -1227,11 +1227,11 @@ export interface InferenceArgs {
 export interface InferenceBackendsItemArgs {
   /** Name of the model server, unique on this node. Apply mode: hot. */
   name: Input<string>;
-  /** Base URL of the model server. Its path is prepended to every request. Other nodes reach a loopback URL through this node, and connect to any other URL directly. Apply mode: hot. */
+  /** Base URL of the model server. Its path is prepended to every request. Other nodes reach a loopback URL through this node, and connect to any other URL directly. Impact: if changed, hides any model that only the old server has (a warning). Apply mode: hot. */
   url: Input<string>;
   /** API of the model server. Defaults to `ollama`. Use `openai` for any OpenAI-compatible server, such as vLLM or llama.cpp. It gets only the inference requests under /v1, and its URL may end with /v1. Impact: if set to `openai`, locks out Ollama clients of the models that only this server has. Apply mode: hot. */
   api?: Input<"ollama" | "openai">;
-  /** Bearer token that the node sends with every request to the model server. Nodes that do not have the server in their own config reach it through this node. Apply mode: hot. Secret. */
+  /** Bearer token that the node sends with every request to the model server. Nodes that do not have the server in their own config reach it through this node. Impact: if removed, locks out clients of the models that only this server has. Apply mode: hot. Secret. */
   apiKey?: Input<string>;
   /** Priority tier of the model server. Defaults to 1, the preferred tier. A server gets a request only if no server in a tier with a lower number can take it now. Range: 1 to 100. Apply mode: hot. */
   tier?: Input<number>;
@@ -1253,13 +1253,13 @@ export interface InferenceBackendsItemArgs {
 export interface InferenceAliasesItemArgs {
   /** Name of the alias. It hides a model with the same name. Apply mode: hot. */
   name: Input<string>;
-  /** Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one. Impact: if reduced, locks out clients that cannot use the remaining models. Apply mode: hot. */
+  /** Models in order of preference. A request uses the first one that is available. Embedding requests always use the first one. Impact: if reduced, locks out clients that cannot use the remaining models; if changed to start with a different model, makes new embeddings incompatible with any that clients have stored (a warning). Apply mode: hot. */
   models: Input<Input<string>[]>;
 }
 
 /** An Ollama process that the node starts and supervises as the backend `local`. */
 export interface InferenceModelServerArgs {
-  /** Starts `ollama serve` with the node. If false, the model servers must already be running. Default: false. Apply mode: rolling. */
+  /** Starts `ollama serve` with the node. If false, the model servers must already be running. Impact: if disabled, locks out clients of its models, unless you run the model server yourself. Default: false. Apply mode: rolling. */
   managed?: Input<boolean>;
   /** Path of the Ollama executable. Defaults to QUORUMKIT_OLLAMA, then to `ollama` on the PATH. Apply mode: rolling. */
   binary?: Input<string>;
@@ -1267,7 +1267,7 @@ export interface InferenceModelServerArgs {
   port?: Input<number>;
   /** How long the managed Ollama may take to respond after it starts. Default: "60s". Range: 1s to 10m. Apply mode: hot. */
   startTimeout?: Input<string>;
-  /** Additional environment variables for Ollama, for example CUDA_VISIBLE_DEVICES. They override the defaults OLLAMA_NUM_PARALLEL=2 and OLLAMA_NO_CLOUD=1. Default: {}. Apply mode: rolling. */
+  /** Additional environment variables for Ollama, for example CUDA_VISIBLE_DEVICES. They override the defaults OLLAMA_NUM_PARALLEL=2 and OLLAMA_NO_CLOUD=1. Impact: if changed in OLLAMA_MODELS, hides the models in the old directory. Default: {}. Apply mode: rolling. */
   environment?: Input<Record<string, Input<string>>>;
 }
 
@@ -1449,13 +1449,13 @@ export interface VectorsSearchArgs {
 
 /** An OpenAI-compatible endpoint that embeds documents and queries that have no vector. It receives their text. */
 export interface VectorsEmbeddingArgs {
-  /** Base URL of the embedding endpoint, without `/embeddings`. If unset, text is searched by keyword only. Impact: if removed, locks out clients that send text without a vector. Apply mode: hot. */
+  /** Base URL of the embedding endpoint, without `/embeddings`. If unset, text is searched by keyword only. Impact: if removed, locks out clients that send text without a vector; if changed, makes the existing collections unusable by text unless the endpoint has the same model (a warning). Apply mode: hot. */
   url?: Input<string>;
-  /** Embedding model for new collections. A collection keeps the model that it was created with. Apply mode: hot. */
+  /** Embedding model. A collection keeps the model that it was created with, and rejects text without a vector while this option names a different one. Impact: if changed or removed, locks out clients that search or write the existing collections by text. Apply mode: hot. */
   model?: Input<string>;
-  /** API key that is sent to the embedding endpoint as a bearer token. Apply mode: hot. Secret. */
+  /** API key that is sent to the embedding endpoint as a bearer token. Impact: if removed, locks out clients that send text without a vector. Apply mode: hot. Secret. */
   apiKey?: Input<string>;
-  /** The CA certificate (PEM) of an https endpoint with a private CA. Apply mode: hot. */
+  /** The CA certificate (PEM) of an https endpoint with a private CA. Impact: if removed, locks out clients that send text without a vector. Apply mode: hot. */
   caCertificate?: Input<string>;
   /** Maximum number of texts in one request to the endpoint. Default: 32. Range: 1 to 2048. Unit: documents. Apply mode: hot. */
   batchSize?: Input<number>;
@@ -1499,11 +1499,11 @@ export interface ArtifactsArgs {
   immutableTags?: Input<Input<ArtifactsImmutableTagsItemArgs>[]>;
   /** Storage quotas. A push must fit into every quota that matches its repository. Impact: if a quota is added, lowered or shared by more repositories, locks out pushes beyond the quota. Apply mode: hot. */
   quotas?: Input<Input<ArtifactsQuotasItemArgs>[]>;
-  /** The registries that this one is a pull-through cache for. Impact: if an entry is removed, deletes the cached images that those rules do not keep; if an entry is added, hides the local repositories with those names; if an entry is removed, locks out the affected clients. Apply mode: hot. */
+  /** The registries that this one is a pull-through cache for. Impact: if an entry whose prefix a retention rule can match is removed, deletes the cached images that those rules do not keep; if an entry with `unprefixed_repositories` is added, hides the local repositories with those names; if an entry whose prefix a key, a rule, a quota or `public_repositories` already names is added, locks out clients that push to them, because they become a cache; if an entry with any other prefix is added, turns any local repository with that prefix into a cache that rejects pushes (a warning); if an entry is removed, locks out the affected clients. Apply mode: hot. */
   upstreams?: Input<Input<ArtifactsUpstreamsItemArgs>[]>;
   /** The Ollama servers that may pull private models. It needs `external_url`. Impact: if an entry is removed, locks out the affected servers. Apply mode: hot. */
   ollamaKeys?: Input<Input<ArtifactsOllamaKeysItemArgs>[]>;
-  /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Impact: if changed or removed, locks out clients that can reach only the old URL. Apply mode: hot. */
+  /** The URL at which registry clients reach the cluster, without a path. Token authentication sends them there. Default: the address of each request, if the node can determine it. Impact: if changed, locks out clients that cannot reach the new URL. Apply mode: hot. */
   externalUrl?: Input<string>;
   storage?: Input<ArtifactsStorageArgs>;
   retention?: Input<ArtifactsRetentionArgs>;
@@ -1586,7 +1586,7 @@ export interface ArtifactsStorageS3Args {
   pathStyle?: Input<boolean>;
   /** Sends CRC32 checksums, which some services require and others reject. Default: only to AWS. Every request is also signed with the SHA-256 of its body. Apply mode: rolling. */
   checksums?: Input<boolean>;
-  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used. Apply mode: rolling. Secret. */
+  /** Access key ID for the bucket. If unset, the AWS SDK's default credential chain is used. Impact: if removed, locks out all clients, unless the default credential chain has access to the bucket. Apply mode: rolling. Secret. */
   accessKeyId?: Input<string>;
   /** Secret access key that belongs to access_key_id. Apply mode: rolling. Secret. */
   secretAccessKey?: Input<string>;
@@ -1596,7 +1596,7 @@ export interface ArtifactsStorageS3Args {
 export interface ArtifactsRetentionArgs {
   /** Number of newest versions to keep in each repository. Impact: if lowered, deletes older untagged versions. Range: 1 to 1000000. Unit: versions. Apply mode: hot. */
   keepVersions?: Input<number>;
-  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Impact: if lowered, deletes older untagged versions; if removed, deletes the untagged images that it kept from `keep_versions` or `tags`. Range: 1s to 36500d. Apply mode: hot. */
+  /** Age at which an untagged version is deleted. It counts from the latest of its push, the loss of its last tag and its last pull. Impact: if lowered, deletes older untagged versions; if removed while `keep_versions` or `tags` is set, deletes the untagged images that it kept from `keep_versions` or `tags`. Range: 1s to 36500d. Apply mode: hot. */
   maxAge?: Input<string>;
   /** Rules by which tags expire. A version is deleted when its last tag expires. Impact: if a rule matches more tags or keeps fewer, deletes tags and their versions. Apply mode: hot. */
   tags?: Input<Input<ArtifactsRetentionTagsItemArgs>[]>;
@@ -1634,21 +1634,21 @@ export interface ArtifactsGarbageCollectionArgs {
 
 /** Which regions may store which repositories. It applies to clusters with `regions`. */
 export interface ArtifactsPlacementArgs {
-  /** Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards. Impact: if extended, locks out clients in the excluded regions; if reduced, weakens data residency. Default: []. Apply mode: hot. */
+  /** Repositories of the class `sensitive`. A change applies to blobs that are pushed afterwards. Impact: if extended while `multi_region` is set, locks out clients in the excluded regions; if reduced, weakens data residency. Default: []. Apply mode: hot. */
   sensitiveRepositories?: Input<Input<string>[]>;
-  /** Repositories of the class `compliance`, which takes precedence over `sensitive`. Impact: if extended, locks out clients in the excluded regions; if reduced, weakens data residency. Default: []. Apply mode: hot. */
+  /** Repositories of the class `compliance`, which takes precedence over `sensitive`. Impact: if extended while `multi_region` is set, locks out clients in the excluded regions; if reduced, weakens data residency. Default: []. Apply mode: hot. */
   complianceRepositories?: Input<Input<string>[]>;
-  /** The regions that may store `sensitive_repositories`. A change does not move or delete existing copies. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
+  /** The regions that may store `sensitive_repositories`. A change does not move or delete existing copies. Impact: if restricted while `multi_region` is set, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   sensitiveData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions that may store all other repositories. A change does not move or delete existing copies. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
+  /** The regions that may store all other repositories. A change does not move or delete existing copies. Impact: if restricted while `multi_region` is set, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   publicData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions whose nodes may cache blocks on disk. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
+  /** The regions whose nodes may cache blocks on disk. Impact: if restricted while `multi_region` is set, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   cachedData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
-  /** The regions that may store `compliance_repositories`. A change does not move or delete existing copies. Impact: if restricted, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
+  /** The regions that may store `compliance_repositories`. A change does not move or delete existing copies. Impact: if restricted while `multi_region` is set, locks out clients in the excluded regions; if changed from a restriction, weakens data residency. Default: "anywhere". Apply mode: hot. */
   complianceData?: Input<"anywhere" | "on_premises" | "cloud" | "nearest_cluster" | "specific_region">;
   /** The regions, by their names in regions.list, that `specific_region` stands for. Impact: if reduced, locks out clients in those regions; if extended, weakens data residency. Default: []. Apply mode: hot. */
   specificRegions?: Input<Input<string>[]>;
-  /** The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`. Impact: if changed, locks out clients in the excluded regions; if changed, weakens data residency. Apply mode: hot. */
+  /** The regions that `on_premises` stands for; `cloud` stands for the others. Default: those in regions.list with the provider `on_premises`. Impact: if changed while `multi_region` is set, locks out clients in the excluded regions; if changed while `multi_region` is set, weakens data residency. Apply mode: hot. */
   onPremisesRegions?: Input<Input<string>[]>;
 }
 
@@ -1870,7 +1870,7 @@ export interface RegionsListItemArgs {
 
 /** The region's own backup bucket and its replication. */
 export interface RegionsListBackupsItemArgs {
-  /** Backup bucket of this region. It overrides backup.storage.bucket. Impact: if changed or removed, weakens backups, because the existing ones stay in the old bucket. Apply mode: hot. */
+  /** Backup bucket of this region. It overrides backup.storage.bucket. Impact: if changed, weakens backups, because the existing ones stay in the old bucket. Apply mode: hot. */
   bucket?: Input<string>;
   /** Name of the region in regions.list to which the backup bucket is replicated. Impact: if changed or removed, weakens the redundancy of backups. Apply mode: hot. */
   copyTo?: Input<string>;
@@ -1960,7 +1960,7 @@ export interface RegionsDnsArgs {
   createZone?: Input<boolean>;
   /** ID of the public hosted zone for the records. If it is set, the zone is not looked up by name. Impact: if changed or removed, locks out clients that resolve the name in the old zone. Apply mode: hot. */
   zoneId?: Input<string>;
-  /** Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies. Impact: if changed, locks out clients that trust only the old CA. Apply mode: hot. */
+  /** Issuer of the certificate that clients see. With acm, each region's Network Load Balancer presents a publicly trusted certificate, which AWS renews. That requires platform: eks. If unset or kit, load_balancer.tls applies. Impact: if changed while the old or the new value is `acm`, locks out clients that trust only the old CA. Apply mode: hot. */
   certificate?: Input<"kit" | "acm">;
   /** Maps the name of each region that is not on AWS to the nearest AWS region. Default: {}. Apply mode: hot. */
   nearest?: Input<Record<string, Input<string>>>;
@@ -1988,17 +1988,17 @@ export interface LoadBalancerArgs {
   memberWeight?: Input<number>;
   /** Relative weight of each gateway when requests are spread across members and gateways. Only on target compose, kubernetes or hosts. Default: 1. Range: 1 to 100. Apply mode: hot. */
   gatewayWeight?: Input<number>;
-  /** Host name that clients use. If unset, any host name is accepted. Only on target compose, kubernetes or hosts. Impact: if set or changed, locks out clients that use other host names. Apply mode: hot. */
+  /** Host name that clients use. If unset, any host name is accepted. Only on target compose, kubernetes or hosts. Impact: if set or changed while clients connect to the load balancer, locks out clients that use other host names. Apply mode: hot. */
   serverName?: Input<string>;
-  /** Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit. Only on target compose, kubernetes or hosts. Impact: if reduced, locks out clients behind those proxies, if their address is checked; if extended, weakens the checks of client addresses. Default: []. Apply mode: hot. */
+  /** Networks of upstream proxies, such as a cloud load balancer or a CDN, whose X-Forwarded-For header is trusted. All clients behind an unlisted proxy share one rate limit. Only on target compose, kubernetes or hosts. Impact: if reduced while access depends on client addresses, locks out clients behind those proxies, if their address is checked; if extended, weakens the checks of client addresses. Default: []. Apply mode: hot. */
   trustedProxies?: Input<Input<string>[]>;
   /** HTTP port of the load balancer. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that connect to the old port. Default: 80. Range: 1 to 65535. Apply mode: rolling. */
   httpPort?: Input<number>;
-  /** HTTPS port of the load balancer. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that connect to the old port. Default: 443. Range: 1 to 65535. Apply mode: rolling. */
+  /** HTTPS port of the load balancer. Only on target compose, kubernetes or hosts. Impact: if changed while `load_balancer.tls.enabled` is true, locks out clients that connect to the old port. Default: 443. Range: 1 to 65535. Apply mode: rolling. */
   httpsPort?: Input<number>;
   /** Offers HTTP/2 to clients that use TLS. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
   http2?: Input<boolean>;
-  /** Maximum size of a request body (nginx client_max_body_size). Only on target compose, kubernetes or hosts. Impact: if lowered, locks out clients that send larger requests. Default: "100Mi". Range: 1Ki to 1Ti. Apply mode: hot. */
+  /** Maximum size of a request body (nginx client_max_body_size). Only on target compose, kubernetes or hosts. Impact: if lowered while clients connect to the load balancer, locks out clients that send larger requests. Default: "100Mi". Range: 1Ki to 1Ti. Apply mode: hot. */
   maxBodySize?: Input<string>;
   /** Reads the entire request before forwarding it to a node. Streamed responses are never buffered. Only on target compose, kubernetes or hosts. Default: true. Apply mode: hot. */
   requestBuffering?: Input<boolean>;
@@ -2010,7 +2010,7 @@ export interface LoadBalancerArgs {
   rateLimits?: Input<LoadBalancerRateLimitsArgs>;
   connections?: Input<LoadBalancerConnectionsArgs>;
   tls?: Input<LoadBalancerTlsArgs>;
-  /** Redirects HTTP to HTTPS if TLS is enabled. Only on target compose, kubernetes or hosts. Impact: if enabled, locks out clients that use plain HTTP; if disabled, weakens TLS. Default: true. Apply mode: hot. */
+  /** Redirects HTTP to HTTPS if TLS is enabled. Only on target compose, kubernetes or hosts. Impact: if enabled while `load_balancer.tls.enabled` is true, locks out clients that use plain HTTP; if disabled while `load_balancer.tls.enabled` is true, weakens TLS. Default: true. Apply mode: hot. */
   redirectHttp?: Input<boolean>;
   cache?: Input<LoadBalancerCacheArgs>;
   access?: Input<LoadBalancerAccessArgs>;
@@ -2114,17 +2114,17 @@ export interface LoadBalancerConnectionsArgs {
 
 /** HTTPS for clients, with the ciphers in security.tls. */
 export interface LoadBalancerTlsArgs {
-  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose, kubernetes or hosts. Impact: if enabled, locks out clients that use plain HTTP; if disabled, locks out clients that use HTTPS; if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
+  /** Enables HTTPS for clients. In a cluster spec, it defaults to true if other hosts can reach the load balancer, unless service_type is ClusterIP or an Ingress terminates TLS. If no certificate is set, quorumkit issues one for load_balancer.server_name and security.tls.names. Only on target compose, kubernetes or hosts. Impact: if enabled while clients connect to the load balancer, locks out clients that use plain HTTP; if disabled while clients connect to the load balancer, locks out clients that use HTTPS; if disabled, weakens encryption in transit. Default: false. Apply mode: rolling. */
   enabled?: Input<boolean>;
-  /** Path of the PEM certificate, including any intermediate certificates. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients that do not trust the new certificate. Apply mode: rolling. */
+  /** Path of the PEM certificate, including any intermediate certificates. Only on target compose, kubernetes or hosts. Impact: if changed while `enabled` is true and clients connect to the load balancer, locks out clients that do not trust the new certificate. Apply mode: rolling. */
   certFile?: Input<string>;
   /** Path of the certificate's PEM private key. Only on target compose, kubernetes or hosts. Apply mode: rolling. */
   keyFile?: Input<string>;
-  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Only on target compose, kubernetes or hosts. Impact: if changed, locks out clients whose certificate only the old CA has signed. Apply mode: rolling. */
+  /** Path of the CA bundle that verifies the peer's certificate. Defaults to the system's CAs. Only on target compose, kubernetes or hosts. Impact: if changed while `verify_peer` is true and `enabled` is true and clients connect to the load balancer, locks out clients whose certificate only the old CA has signed. Apply mode: rolling. */
   caFile?: Input<string>;
-  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Only on target compose, kubernetes or hosts. Impact: if enabled, locks out clients without a certificate; if disabled, weakens the authentication of peers. Default: false. Apply mode: rolling. */
+  /** Rejects peers that do not present a certificate signed by a CA in ca_file (mTLS). Only on target compose, kubernetes or hosts. Impact: if enabled while `enabled` is true and clients connect to the load balancer, locks out clients without a certificate; if disabled while `enabled` is true, weakens the authentication of peers. Default: false. Apply mode: rolling. */
   verifyPeer?: Input<boolean>;
-  /** Minimum TLS protocol version. Only on target compose, kubernetes or hosts. Impact: if changed towards `TLSv1.3`, locks out clients that support only TLS 1.2; if changed towards `TLSv1.2`, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
+  /** Minimum TLS protocol version. Only on target compose, kubernetes or hosts. Impact: if changed towards `TLSv1.3` while `enabled` is true and clients connect to the load balancer, locks out clients that support only TLS 1.2; if changed towards `TLSv1.2` while `enabled` is true, weakens TLS. Default: "TLSv1.2". Apply mode: rolling. */
   minVersion?: Input<"TLSv1.2" | "TLSv1.3">;
 }
 
@@ -2182,7 +2182,7 @@ export interface ObservabilityArgs {
 
 /** The bundled Prometheus. See also monitoring.scrape_interval and monitoring.metrics_retention. */
 export interface ObservabilityPrometheusArgs {
-  /** Deploys Prometheus with the cluster. Only on target compose, kubernetes or hosts. Impact: if disabled, weakens alerting. Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Deploys Prometheus with the cluster. Only on target compose, kubernetes or hosts. Impact: if disabled, weakens alerting; if enabled, applies `monitoring.metrics_retention` to any earlier metrics (a warning). Default: true. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
   /** Container image of Prometheus. It must be on the host or in a registry that the host can reach. Only on target compose, kubernetes or hosts. Default: "prom/prometheus:v3.13.5". Apply mode: rolling. */
   image?: Input<string>;

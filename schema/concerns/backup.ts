@@ -6,7 +6,17 @@ import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { absolutePath, bucketName, cron, dnsLabel } from "../kit/string-formats.ts";
 import { deletes, hides, weakens } from "../kit/impact.ts";
-import { changed, disabled, entryRemoved, lowered, raised, reduced, removed, whileOn } from "../kit/triggers.ts";
+import {
+  changed,
+  disabled,
+  enabled,
+  entryRemoved,
+  lowered,
+  raised,
+  reduced,
+  removed,
+  whileOn,
+} from "../kit/triggers.ts";
 import { rescheduled } from "./schedule-trigger.ts";
 
 const locationImpact = weakens(
@@ -274,7 +284,10 @@ export const backup = section(
     enabled: option(z.boolean().default(false), {
       description: "Enables scheduled backups.",
       apply: "hot",
-      impact: weakens(disabled, "recovery, because no backups are taken"),
+      impact: [
+        weakens(disabled, "recovery, because no backups are taken"),
+        deletes(enabled, "any earlier backups that `backup.retention`, `keep` and `delta.retention` do not keep"),
+      ],
       decides: serviceTargets,
     }),
     schedule: option(cron().default("0 2 * * *"), {
@@ -310,7 +323,10 @@ export const recovery = section(
     enabled: option(z.boolean().default(false), {
       description: "Keeps checkpoints on the node's own disk, so that you can return to an earlier state.",
       apply: "hot",
-      impact: weakens(disabled, "local recovery"),
+      impact: [
+        weakens(disabled, "local recovery"),
+        deletes(enabled, "any earlier checkpoints beyond `recovery.max_checkpoints`"),
+      ],
     }),
     checkpointInterval: option(duration({ min: "10s", max: "24h" }).default("5m"), {
       description: "Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval.",

@@ -6,8 +6,8 @@ import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { absolutePath, port } from "../kit/string-formats.ts";
 import { tracing } from "./tracing.ts";
-import { deletes, weakens } from "../kit/impact.ts";
-import { disabled, lowered, sizeLowered, whileOn } from "../kit/triggers.ts";
+import { deletes, warns, weakens } from "../kit/impact.ts";
+import { assigned, disabled, enabled, lowered, sizeLowered, whileOn } from "../kit/triggers.ts";
 import { addressExposed } from "./access-triggers.ts";
 
 export const monitoring = section(
@@ -16,7 +16,10 @@ export const monitoring = section(
     enabled: option(z.boolean().default(true), {
       description: "Serves Prometheus metrics, and scrapes them on targets that have a Prometheus.",
       apply: "rolling",
-      impact: weakens(disabled, "alerting"),
+      impact: [
+        weakens(disabled, "alerting"),
+        warns(enabled, "applies `monitoring.metrics_retention` to any earlier metrics"),
+      ],
       decides: serviceTargets,
     }),
     metricsHost: option(host().optional(), {
@@ -45,7 +48,7 @@ export const monitoring = section(
     logFile: option(absolutePath().optional(), {
       description: "Path of a file to write logs to, in addition to standard output.",
       apply: "rolling",
-      impact: "none",
+      impact: warns(assigned, "applies `log_max_size` and `log_backup_count` to any log files at that path"),
       writes: "file",
       example: "/var/log/quorumkit/node-1.log",
     }),

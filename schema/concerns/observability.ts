@@ -6,8 +6,8 @@ import { option, section, serviceTargets, type TargetKind } from "../kit/option.
 import { dnsLabel, port } from "../kit/string-formats.ts";
 import { matching } from "../kit/matching.ts";
 import { nginxExporterImage } from "./default-images.ts";
-import { weakens, type ImpactDeclaration } from "../kit/impact.ts";
-import { disabled, entryRemoved, reduced, removed } from "../kit/triggers.ts";
+import { type ImpactDeclaration, warns, weakens } from "../kit/impact.ts";
+import { disabled, enabled as switchedOn, entryRemoved, reduced, removed } from "../kit/triggers.ts";
 
 const enabled = (
   defaultValue: boolean,
@@ -38,7 +38,10 @@ const prometheus = section(
     description: "The bundled Prometheus. See also monitoring.scrape_interval and monitoring.metrics_retention.",
   },
   {
-    enabled: enabled(true, "Deploys Prometheus with the cluster.", weakens(disabled, "alerting")),
+    enabled: enabled(true, "Deploys Prometheus with the cluster.", [
+      weakens(disabled, "alerting"),
+      warns(switchedOn, "applies `monitoring.metrics_retention` to any earlier metrics"),
+    ]),
     image: image("prom/prometheus:v3.13.5", "Prometheus"),
     port: uiPort(9090, "the web UI"),
   },

@@ -13,6 +13,7 @@ import {
   wirePath,
 } from "@quorumkit/schema";
 import { unwrap as unwrapSchema } from "@quorumkit/schema/internal/kit/walk.ts";
+import { ignoredByNode } from "@quorumkit/schema/internal/rules/ignored-options/lookup.ts";
 import * as z from "zod";
 import { createCluster, fixTarget } from "../../stacks/cluster.ts";
 import { KubernetesCluster, type StackArgs } from "../../components/index.ts";
@@ -103,10 +104,16 @@ for (const stack of listStacks(root)) {
       const changeFrom = (option: string, value: unknown, base: Properties = {}) =>
         check(node, { ...inputs, config: withOption(layer(base, mapAt(inputs, "config")), option, value) });
       assert.equal(await check(node, inputs), "");
-      assert.match(
-        await changeFrom("backup.retention", "3000d"),
-        /^warning: this change deletes data: backup\.retention/,
-      );
+      const deletion = /^warning: this change deletes data: backup\.retention/;
+      assert.equal(deletion.test(await changeFrom("backup.retention", "3000d")), config.backup.enabled);
+      // The component does not record the options with implicit values, so only this check can report them.
+      for (const [option, value, applies] of [
+        ["backup.keep.minimum", 100, config.backup.enabled],
+        ["tasks.retention.failed_tasks", "300d", config.system === "coordinator"],
+        ["artifacts.garbage_collection.undelete_window", "300d", config.system === "maif"],
+      ] as const) {
+        assert.equal((await changeFrom(option, value)).includes(`deletes data: ${option} is lowered`), applies, option);
+      }
       for (const { path, schema } of listMigrateOptions(nodeConfigSchema)) {
         const option = wirePath(path);
         const value = chooseOtherValue(schema, valueAt(config, path) ?? implicitDefaults[path.join(".")]?.(config));
@@ -114,6 +121,8 @@ for (const stack of listStacks(root)) {
         const followsService = option === "node.address" && type.endsWith("MembersBefore") && !("elsewhere" in inputs);
         const grows: boolean =
           option === "consensus.engine" && config.system === "grape" && config.cluster.peers.length > 0;
+        // The tests of `rejectMigrations` cover the options that a node ignores.
+        if (ignoredByNode(config)(path)) continue;
         const result = await changeFrom(option, value, base);
         assert.equal(
           result.includes(`${option} cannot change`),

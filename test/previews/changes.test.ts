@@ -96,6 +96,14 @@ test("keys: one is revoked, one is replaced, and the audit log is disabled", asy
   assert.equal((await cluster.up()).code, 0);
 });
 
+test("an option that the component does not record is lowered", async () => {
+  await cluster.write({ tasks: { retention: { failed_tasks: "1m" } } });
+  const { code, stdout } = await cluster.preview(["--stack", stack, "--fail-on", "deletes-data"]);
+  await cluster.write({});
+  assert.equal(code, 1, stdout);
+  assert.match(stdout, /tasks\.retention\.failed_tasks is lowered/);
+});
+
 test("rename: the data belongs to the old name", async (t) => {
   await cluster.write({ name: "store" });
   await assertPrediction(t, "rename", "refused", rejected);

@@ -1,5 +1,6 @@
 /** Finds the clusters in the engine's steps, and the effect on each node. */
-import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
+import { type Apply, applyOrder, camelCase, hidden, implicitDefaults, isMap, mapAt } from "@quorumkit/schema";
+import { readNodeConfigLeniently } from "@quorumkit/schema/internal/node-config.ts";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
@@ -38,7 +39,10 @@ export function findClusters(all: readonly Step[]): { clusters: ClusterChange[];
   const steps = all.filter(({ action }) => action !== "import" && action !== "other");
   const found = [...Map.groupBy(steps.filter(carriesNodes), ({ parent }) => parent)].map(([parent, carriers]) => {
     const siblings = steps.filter((step) => step.parent === parent);
-    const specs = readSpecs(steps.find(({ urn }) => urn === parent));
+    const specs = readSpecs(
+      steps.find(({ urn }) => urn === parent),
+      siblings,
+    );
     const parts = carriers.map((step) =>
       (step.type === membersType ? analyzePods : analyzeNode)(step, siblings, getChangedOptions(step, specs)),
     );
@@ -180,10 +184,18 @@ export function getChangedOptions({ old, new: now, action }: Step, specs?: SpecC
     const [before, after] = [old, now].map(({ config }) => mapAt(config, ...sections)[name]);
     const secret = before === undefined && after === undefined;
     const ofList = before === undefined || after === undefined ? describeSecretList(option, specs) : undefined;
-    const rows =
-      ofList ?? (secret ? [{ option, before: hidden, after: hidden }] : describeChange(option, before, after));
+    const from = before ?? getImplicitValue(option, old["config"]);
+    const to = after ?? getImplicitValue(option, now["config"]);
+    const rows = ofList ?? (secret ? [{ option, before: hidden, after: hidden }] : describeChange(option, from, to));
     return rows.map((row) => ({ ...row, effect: String(effect), apply: parseApplyMode(String(effect)) }));
   });
+}
+
+/** A node's inputs omit an option that equals its implicit value. */
+function getImplicitValue(option: string, wire: unknown): unknown {
+  const derive = implicitDefaults[option.split(".").map(camelCase).join(".")];
+  const config = derive && readNodeConfigLeniently(wire);
+  return config && derive(config);
 }
 
 /** The provider's note starts with the apply mode: `rolling, restarts the node`. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { unknownValue } from "../../../components/provider/core/values.ts";
+import { getChangedOptions } from "./cluster-changes.ts";
 import { findImpacts } from "./impacts.ts";
 import { toSteps } from "./steps.ts";
 import { secret, step } from "./testing/events.ts";
@@ -41,4 +42,45 @@ test("finds the impacts of options that are in no node config", () => {
 test("a list that becomes secret or unknown has not lost its entries", () => {
   for (const apiKeys of [secret(), unknownValue])
     assert.deepEqual(findReasons(keys("web"), { security: { apiKeys } }), []);
+});
+
+test("an option that only one version of the inputs records has not changed", () => {
+  const maif = (garbageCollection: object) => ({ system: "maif", artifacts: { garbageCollection } });
+  const [recorded, omitted] = [maif({ gracePeriod: "5s", undeleteWindow: "40s" }), maif({ gracePeriod: "5s" })];
+  assert.deepEqual(findReasons(recorded, omitted), []);
+  assert.deepEqual(findReasons({}, { tasks: { retention: { failedTasks: "1h" } } }), []);
+  assert.deepEqual(findReasons(recorded, omitted, "reported by the provider"), ["reported by the provider"]);
+});
+
+const cluster = "quorumkit:local-cluster:LocalCluster";
+
+function stepOfNode(old: object, now: object, onChange: object = {}) {
+  const types = `${cluster}$quorumkit:host:NodeProcess`;
+  return step({ op: "update", types, old: { config: old }, new: { config: now, onChange } });
+}
+
+test("reads the TLS port, which the component does not record, from a node", () => {
+  const args = { name: "shop", system: "coordinator", api: { tls: { enabled: true } } };
+  const component = step({ op: "same", types: cluster, name: "shop", old: args, new: args });
+  const steps = toSteps([component, stepOfNode({}, { api: { tls_port: 9443 } })]);
+  assert.match(findImpacts(steps, [])[0]?.reason ?? "", /^api\.tls_port is changed/);
+});
+
+test("shows a secret list item as hidden", () => {
+  const auth = (...subjects: unknown[]) => ({
+    security: { auth: { providers: [{ type: "jwt" }], revokedTokens: { subjects } } },
+  });
+  assert.match(findReasons(auth(), auth(secret())).join(), /subjects now includes `\(hidden\)`/);
+});
+
+test("shows the implicit value of an option that a node's inputs omit", () => {
+  const peers = ["b", "c"].map((id) => ({ id, host: `${id}.test` }));
+  const config = { system: "grape", node: { id: "a" }, cluster: { peers } };
+  const onChange = { "vectors.replication_factor": "hot" };
+  const [node] = toSteps([stepOfNode({ ...config, vectors: { replication_factor: 2 } }, config, onChange)]);
+  assert.ok(node);
+  assert.deepEqual(
+    getChangedOptions(node).map(({ before, after }) => [before, after]),
+    [["2", "3"]],
+  );
 });

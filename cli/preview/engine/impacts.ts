@@ -10,7 +10,7 @@ import type { Step } from "./steps.ts";
  */
 export function findImpacts(steps: readonly Step[], reported: readonly FoundImpact[]): FoundImpact[] {
   const ofSpecs = steps.flatMap((step) => {
-    const specs = readSpecs(step);
+    const specs = readSpecs(step, steps);
     return specs === undefined ? [] : listSpecImpacts(...specs);
   });
   const isRepeated = ({ reason: masked }: FoundImpact): boolean =>

@@ -8,7 +8,7 @@ import { isPlainMap } from "./leaves.ts";
 const alwaysRecorded = new Set(["name", "system", "preset", "size"]);
 
 /** Only the plan can derive these values. If one changes, the child resources show the diff. */
-const shownByChildren = new Set([
+export const shownByChildren: ReadonlySet<string> = new Set([
   ...Object.keys(implicitDefaults).filter((path) => path !== "consensus.engine"),
   "storage.dataDir",
   "target.compose.pagesAddress",

@@ -211,6 +211,20 @@ describe("rejectMigrations", () => {
     assert.ok(rejectMigrations(before, after)[0]?.reason.includes(`mv '/my data' '/d'\\''été';`));
   });
 
+  test("accepts a change of a bucket that the backend filesystem does not use, even after a restore from it", () => {
+    const maif = (storage: object) => createConfig({ system: "maif", artifacts: { storage } });
+    const s3 = { bucket: "source", prefix: "maif/" };
+    const getPaths = (before: NodeConfig, after: NodeConfig) => rejectMigrations(before, after).map(({ path }) => path);
+    const restored = { ...maif({ s3 }), restore: { from: "/backups" } } as NodeConfig;
+    assert.deepEqual(getPaths(maif({ s3 }), maif({})), []);
+    assert.deepEqual(getPaths(restored, maif({})), []);
+    const inBucket = maif({ backend: "s3", s3 });
+    assert.deepEqual(getPaths(maif({ s3 }), inBucket), ["artifacts.storage.backend"]);
+    assert.deepEqual(getPaths(inBucket, maif({ backend: "s3", s3: { ...s3, bucket: "other" } })), [
+      "artifacts.storage.s3.bucket",
+    ]);
+  });
+
   test("names the procedure", () => {
     const moved = createConfig({ storage: { data_dir: "/data" } });
     assert.deepEqual(rejectMigrations(config, moved), [

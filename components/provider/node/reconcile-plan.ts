@@ -1,5 +1,6 @@
 /** Plans the steps that make a node run a config, from its observed state. Pure. */
 import {
+  camelCase,
   type Change,
   configChecksum,
   engineOfNode,
@@ -8,6 +9,7 @@ import {
   nodeConfigSchema,
   shellQuote,
 } from "@quorumkit/schema";
+import { ignoredByNode } from "@quorumkit/schema/internal/rules/ignored-options/lookup.ts";
 import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
@@ -171,8 +173,10 @@ export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { p
   // A node that grows has no etcd data yet.
   const isAllowed = (path: string) =>
     (grows && path.startsWith("consensus.")) || (addsRegions && path.startsWith("multi_region."));
+  const isIgnored = (path: string) =>
+    [recorded, desired].every((config) => ignoredByNode(config)(path.split(".").map(camelCase)));
   const changes = listChanges(nodeConfigSchema, recorded, desired).filter(
-    ({ apply, path }) => apply === "migrate" && !isAllowed(path),
+    ({ apply, path }) => apply === "migrate" && !isAllowed(path) && !isIgnored(path),
   );
   // If the config does not set the engine, the number of nodes determines it.
   const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");

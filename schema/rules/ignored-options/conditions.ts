@@ -17,6 +17,8 @@ export function hasGateways({ gateways, autoscaling, target }: ClusterSpec): boo
 
 /** A region uses etcd even if it has one member. */
 export function usesEtcd(spec: ClusterSpec): boolean {
+  // This is all that a node config can show.
+  if (spec.consensus.engine !== undefined) return spec.consensus.engine === "etcd";
   const engine = engineOf(spec.consensus, spec.members, Number(hasGateways(spec)));
   return spec.regions.mode !== undefined || engine === "etcd";
 }

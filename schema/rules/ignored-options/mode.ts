@@ -9,6 +9,8 @@ export interface IgnoringMode {
   except?: readonly string[];
   /** Whether the spec is in this mode. `index` is the position of the item if the option is in a list. */
   when: (spec: ClusterSpec, index: number) => boolean;
+  /** Whether the warning is omitted although the running cluster does not depend on the options. */
+  isQuiet?: (spec: ClusterSpec) => boolean;
   /** Completes "has no effect, because". */
   because: string;
   /** An imperative clause that names the option that applies, or that changes the mode. */

@@ -22,6 +22,7 @@ export function findIgnoredOptions(modes: readonly IgnoringMode[], sources: Spec
   const { schema, spec } = sources;
   const reported = new Set<string>();
   return modes.flatMap((mode) => {
+    if (mode.isQuiet?.(spec) === true) return [];
     const paths = mode.options
       .flatMap((option) => findSettings({ path: [], schema, value: spec }, option.split("."), sources.given))
       .filter((setting) => !isExempt(setting, mode, spec) && (mode.includesDefault ?? !isInherited(setting, sources)))

@@ -13,8 +13,9 @@ export const optionUse: OptionUse = {
   modes: [
     {
       options: ["artifacts.storage.s3"],
-      // The rule artifact-bucket-is-used reports a section that has a bucket.
-      when: ({ artifacts: { storage } }) => storage.backend === "filesystem" && storage.s3.bucket === undefined,
+      when: ({ artifacts }) => artifacts.storage.backend === "filesystem",
+      // A restore copies from the bucket, and leaves nothing there. The rule artifact-bucket-is-used reports any other bucket.
+      isQuiet: ({ artifacts, restore }) => restore !== undefined || artifacts.storage.s3.bucket !== undefined,
       because: "the backend filesystem stores blocks on the members' disks",
       fix: "set artifacts.storage.backend to s3",
     },
