@@ -46,7 +46,8 @@ test("is absent for a new node, without changes, and while secrets are unknown",
 
 test("warns about a change that deletes data while secrets are unknown, and about an unknown config", async () => {
   const logged: string[] = [];
-  await onChange(node(), node({ backup: { retention: "10d" } }), ["secretConfig"], logged);
+  const backups = (retention: string) => node({ backup: { enabled: true, retention } });
+  await onChange(backups("30d"), backups("10d"), ["secretConfig"], logged);
   await onChange(node(), {}, ["config"], logged);
   await onChange(undefined, {}, ["config"], logged);
   assert.deepEqual(logged, [
