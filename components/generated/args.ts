@@ -910,7 +910,7 @@ export interface MonitoringTracingArgs {
 
 /** Scheduled full and incremental backups of all data, stored outside the node. */
 export interface BackupArgs {
-  /** Enables scheduled backups. Impact: if disabled, weakens recovery, because no backups are taken; if enabled, deletes any earlier backups that `backup.retention`, `keep` and `delta.retention` do not keep. Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
+  /** Enables scheduled backups. Impact: if disabled, weakens recovery, because no backups are taken; if enabled, applies `backup.retention` to any backups that are left from an earlier period (a warning). Default: false. Apply mode: hot. Must not be an Output on: compose, kubernetes, hosts. */
   enabled?: Input<boolean>;
   /** Cron schedule for full backups, in UTC. Impact: if changed to a schedule that may be less frequent, weakens backups if they run less often. Default: "0 2 * * *". Apply mode: hot. */
   schedule?: Input<string>;
@@ -1040,7 +1040,7 @@ export interface RestoreArgs {
 
 /** Local checkpoints, and automatic recovery of crashed nodes. */
 export interface RecoveryArgs {
-  /** Keeps checkpoints on the node's own disk, so that you can return to an earlier state. Impact: if disabled, weakens local recovery; if enabled, deletes any earlier checkpoints beyond `recovery.max_checkpoints`. Default: false. Apply mode: hot. */
+  /** Keeps checkpoints on the node's own disk, so that you can return to an earlier state. Impact: if disabled, weakens local recovery; if enabled, applies `recovery.max_checkpoints` to any checkpoints that are left from an earlier period (a warning). Default: false. Apply mode: hot. */
   enabled?: Input<boolean>;
   /** Time between recovery checkpoints. This is unrelated to fault_tolerance.checkpoint_interval. Impact: if raised, weakens local recovery. Default: "5m". Range: 10s to 24h. Apply mode: hot. */
   checkpointInterval?: Input<string>;

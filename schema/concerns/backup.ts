@@ -5,7 +5,7 @@ import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { absolutePath, bucketName, cron, dnsLabel } from "../kit/string-formats.ts";
-import { deletes, hides, weakens } from "../kit/impact.ts";
+import { deletes, hides, warns, weakens } from "../kit/impact.ts";
 import {
   changed,
   disabled,
@@ -286,7 +286,7 @@ export const backup = section(
       apply: "hot",
       impact: [
         weakens(disabled, "recovery, because no backups are taken"),
-        deletes(enabled, "any earlier backups that `backup.retention`, `keep` and `delta.retention` do not keep"),
+        warns(enabled, "applies `backup.retention` to any backups that are left from an earlier period"),
       ],
       decides: serviceTargets,
     }),
@@ -325,7 +325,7 @@ export const recovery = section(
       apply: "hot",
       impact: [
         weakens(disabled, "local recovery"),
-        deletes(enabled, "any earlier checkpoints beyond `recovery.max_checkpoints`"),
+        warns(enabled, "applies `recovery.max_checkpoints` to any checkpoints that are left from an earlier period"),
       ],
     }),
     checkpointInterval: option(duration({ min: "10s", max: "24h" }).default("5m"), {
