@@ -1,6 +1,6 @@
 /** A node in a container, with the real Pulumi engine and a real Docker daemon. */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createConnection, createServer } from "node:net";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
@@ -307,7 +307,7 @@ test("destroy removes everything but the data, which the next up reuses", async 
   assert.equal(await docker.docker("ps", "--all", "--quiet", "--filter", `name=${container}`), "");
   assert.equal(await docker.docker("network", "ls", "--quiet", "--filter", `name=${container}`), "");
   assert.equal((await docker.docker("volume", "ls", "--quiet", "--filter", `name=${volume}`)).trim(), volume);
-  assert.deepEqual(readdirSync(join(project.nodeDirectory(name), "config")), []);
+  assert.equal(existsSync(join(project.nodeDirectory(name), "config")), false);
   await up();
   assert.equal(await node.get("kept"), "since the first start");
 });
