@@ -61,10 +61,10 @@ describe("every stack previews without errors and warnings", { concurrency: 2 },
       assert.equal(code, 0);
       const preview = await project.pulumi("preview", "--stack", name);
       assert.equal(preview.code, 0, preview.text);
-      // The stack, the component, its placement, three kinds of keys and a node; a cluster adds its join token, members and
-      // further nodes. The presets with backups add the bootstrap check. The target and other fixed options add one or two.
+      // The stack, the component, its placement, three kinds of keys, the identity, its confirmation and a node. A cluster adds its
+      // join token, members and further nodes. Backups add the bootstrap check, and the target and other fixed options one or two.
       const hasBackups = /-(?:production|high-availability)$/.test(name);
-      const count = (clusters.includes(name) ? 12 : 7) + (name === "dev-cluster" ? 1 : 2) + (hasBackups ? 1 : 0);
+      const count = (clusters.includes(name) ? 14 : 9) + (name === "dev-cluster" ? 1 : 2) + (hasBackups ? 1 : 0);
       assert.match(preview.text, new RegExp(`Resources:\\n {4}\\+ ${count} to create`));
       assert.doesNotMatch(preview.text, /warning|error/i);
     });

@@ -89,7 +89,7 @@ function createSend(url: string): data.Send {
     });
     const text = await response.text();
     assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
-    return JSON.parse(text) as Body;
+    return (response.status === 204 ? undefined : JSON.parse(text)) as Body;
   };
 }
 

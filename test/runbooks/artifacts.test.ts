@@ -58,7 +58,7 @@ test("artifacts", async (t) => {
     alert: "ArtifactBlocksMissing",
     cause: () => corrupt(copies),
     names: { FILE: original, NAME: "demo/file" },
-    actions: { "Then scrub each member": () => Promise.all(cluster.others().map(scrub)) },
+    actions: { "then scrub each member": () => Promise.all(cluster.others().map(scrub)) },
     stays: true,
   });
   for (const id of cluster.others()) {
