@@ -121,7 +121,7 @@ test("no allowed step loses a quorum, and a complete plan ends with the wanted v
       const members = toMembers(text.join(""));
       const voters = new Set(members.filter(({ voter }) => voter).map(({ id }) => id));
       const up = new Set(members.filter(({ state }) => state !== "down").map(({ id }) => id));
-      const hasQuorum = () => voters.intersection(up).size >= quorumSize(voters.size);
+      const hasQuorum = () => [...voters].filter((id) => up.has(id)).length >= quorumSize(voters.size);
       for (const { action, id, decision } of planRollout({ members, leader: String(leader), isStatefulSet })) {
         if (!decision.allowed) return;
         if (action === "transfer") continue;

@@ -1,4 +1,5 @@
 /** Evaluates the effect of a change on clusters. Pure, and independent of the source: Pulumi or stack files. */
+import { planRollout, type RolloutMember, type RolloutStep } from "@quorumkit/schema/internal/rollout.ts";
 import { decideStop, type MemberView } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Apply } from "@quorumkit/schema";
 import { unknownFindings, type Finding, type OptionChange } from "./report.ts";
@@ -39,6 +40,8 @@ const addressOptions = ["api.port", "api.tls_port", "api.tls.enabled", "node.add
 
 /** On Kubernetes, Services and network policies repeat these. */
 const routedOptions = [...addressOptions, "consensus.peer_port"];
+
+const goals: Partial<Record<NodeChange["outcome"], RolloutMember["goal"]>> = { restarts: "restart", leaves: "remove" };
 
 export function evaluateClusters(clusters: readonly ClusterChange[]): ClusterEvaluation {
   const options = clusters.flatMap(({ nodes }) => mergeOptions(nodes));
@@ -156,47 +159,33 @@ function mergeOptions(nodes: readonly NodeChange[]): OptionChange[] {
   return [...merged.values()].sort((one, other) => one.option.localeCompare(other.option));
 }
 
-/** Nodes are updated one at a time, and leaving nodes last. */
-function describeOrder(cluster: ClusterChange): string[] {
-  const { nodes, simultaneous = false } = cluster;
+/** Returns the steps of the rollout for healthy members. The state does not record which one is the leader. */
+function describeOrder({ nodes, kubernetes = false, simultaneous = false }: ClusterChange): string[] {
   if (simultaneous) return [];
-  if (cluster.kubernetes === true) return kubernetesOrder(nodes);
-  const last = nodes.findLast(({ outcome, member }) => outcome === "restarts" && member);
-  const several = nodes.filter(({ outcome, member }) => outcome === "restarts" && member).length > 1;
-  const words: Partial<Record<NodeChange["outcome"], string>> = {
-    reloads: "reloads its config",
-    restarts: "restarts",
-    starts: "starts",
-    leaves: "leaves the cluster and stops",
+  const members = nodes.map(({ id, outcome }): RolloutMember => {
+    const isMember = outcome !== "starts";
+    return { id, isMember, voter: isMember, state: "ready", goal: goals[outcome] ?? "keep" };
+  });
+  const steps = planRollout({ members, leader: undefined, isStatefulSet: kubernetes });
+  const restarts = steps.filter(
+    ({ action, id }) => action === "restart" && nodes.some((node) => node.id === id && node.member),
+  );
+  const describe = (step: RolloutStep): string[] => {
+    if (step.action === "add") return [`${step.id} starts`];
+    if (step.action === "remove") return [`${step.id} leaves the cluster and stops`];
+    if (!kubernetes)
+      return [
+        `${step.id}${restarts.length > 1 && step === restarts.at(-1) ? " (the leader at that point)" : ""} restarts`,
+      ];
+    if (restarts.length < 2 || step !== restarts[0]) return [];
+    return [`the followers among ${formatIds(restarts)} restart, in that order`, "the leader restarts"];
   };
-  const steps = [
-    ...nodes.filter(({ outcome }) => outcome !== "leaves"),
-    ...nodes.filter(({ outcome }) => outcome === "leaves"),
-  ]
-    .filter(({ outcome }) => words[outcome] !== undefined)
-    .map(
-      (node) =>
-        `${node.id}${several && node === last ? " (the leader at that point)" : ""} ${words[node.outcome] ?? ""}`,
-    );
-  return steps.length > 1 ? steps : [];
+  const reloads = kubernetes ? [] : nodes.filter(({ outcome }) => outcome === "reloads");
+  const lines = [...reloads.map(({ id }) => `${id} reloads its config`), ...steps.flatMap(describe)];
+  return lines.length > 1 ? lines : [];
 }
 
-/** The leader is not moved beforehand, and the state does not record which member it is. */
-function kubernetesOrder(nodes: readonly NodeChange[]): string[] {
-  const withOutcome = (outcome: NodeChange["outcome"]) =>
-    nodes.filter((node) => node.outcome === outcome && node.member);
-  const [leaving, joining, restarting] = [withOutcome("leaves"), withOutcome("starts"), withOutcome("restarts")];
-  const steps = [
-    ...leaving.toReversed().map(({ id }) => `${id} leaves the cluster and stops`),
-    ...joining.map(({ id }) => `${id} starts`),
-    ...(restarting.length > 1
-      ? [`the followers among ${formatIds(restarting.toReversed())} restart, in that order`, "the leader restarts"]
-      : []),
-  ];
-  return steps.length > 1 ? steps : [];
-}
-
-function formatIds(nodes: readonly NodeChange[]): string {
+function formatIds(nodes: readonly { id: string }[]): string {
   return formatList(nodes.map(({ id }) => id));
 }
 

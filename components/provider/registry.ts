@@ -4,8 +4,10 @@ import { readBackups } from "./backup/read-backups.ts";
 import { endpointReady } from "./cloud/endpoint-ready.ts";
 import { fixedOptions } from "./cloud/fixed-options.ts";
 import { clusterMembers } from "./cluster/cluster-members.ts";
-import { leaderApi, leaderLast, inspectNode, type RolloutGates, withRolloutGate } from "./cluster/leader-last.ts";
+import { inspectNode } from "./cluster/drivers.ts";
+import { leaderLast } from "./cluster/leader-last.ts";
 import { nodeApi } from "./cluster/node-api.ts";
+import { electionMs } from "./cluster/safe-stop.ts";
 import { createNodeConfigFileHandler } from "./docker/node-config-file.ts";
 import { nodeReady } from "./docker/node-ready.ts";
 import type { Handler } from "./core/handler.ts";
@@ -35,10 +37,6 @@ import { hostPreflight } from "./unit/preflight.ts";
 import type { ListedHosts } from "./unit/remote-unit.ts";
 import { serviceUnit } from "./unit/service-handler.ts";
 
-/** How long to wait for members to be ready before others are stopped. */
-const readyTimeoutMs = 10_000;
-
-const gates: RolloutGates = new Map();
 const listedHosts: ListedHosts = new Map();
 
 const loadImageTools = async () => (await import("./images/toolchain.ts")).imageTools;
@@ -47,7 +45,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:host:ClusterPlace", clusterPlacement()],
   ["quorumkit:host:NodeProcess", nodeProcess()],
   ["quorumkit:host:NodeConfigFile", createNodeConfigFileHandler(engine)],
-  ["quorumkit:host:NodeReady", withRolloutGate(nodeReady, gates)],
+  ["quorumkit:host:NodeReady", nodeReady],
   ["quorumkit:host:NodeUnit", nodeUnit(listedHosts)],
   ["quorumkit:host:ServiceUnit", serviceUnit(listedHosts)],
   ["quorumkit:host:HostPreflight", hostPreflight(listedHosts, readHostFacts)],
@@ -65,10 +63,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:cloud:EndpointReady", endpointReady()],
   ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
-  [
-    "quorumkit:cluster:LeaderLast",
-    leaderLast({ connect: leaderApi, inspect: inspectNode, timeoutMs: readyTimeoutMs, gates }),
-  ],
+  ["quorumkit:cluster:LeaderLast", leaderLast({ connect: nodeApi, inspect: inspectNode, timeoutMs: electionMs })],
   ["quorumkit:kubernetes:ClusterPreflight", withRetries(preflight(connectKubernetes))],
   ["quorumkit:kubernetes:DriftRepair", withRetries(driftRepair(connectKubernetes))],
   [

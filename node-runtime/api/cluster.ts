@@ -141,10 +141,13 @@ export function clusterRoutes(app: App, deps: AppDeps): void {
       const cluster = getCluster(deps);
       const { quorum, reports } = await cluster.pollMembers();
       const { clusterId, leader, term } = cluster.raftStatus();
+      const admitted = cluster.nodes().flatMap(({ nodeId: id, admission }) => (admission === null ? [] : id));
+      const isManaged = deps.config.current.consensus.mode === "managed";
       const members = reports.flatMap((report) =>
         toMemberResponses(cluster, [report.member]).map((member) => ({
           ...member,
           lagging: isLagging(report, reports),
+          ...(isManaged && { added_by_api: admitted.includes(getMemberName(report.member)) }),
           redundancy: toRedundancyReport(report.redundancy),
         })),
       );

@@ -41,6 +41,10 @@ export const membersResponse = z.object({
   members: z.array(
     memberResponse.extend({
       lagging: z.boolean().describe("True if it is far behind the leader's log"),
+      added_by_api: z
+        .boolean()
+        .optional()
+        .describe("True if add-node or replace-node has admitted it. Absent with an external etcd"),
       redundancy: redundancyResponse,
     }),
   ),
@@ -55,6 +59,7 @@ export const memberListSchema = membersResponse.pick({ cluster_id: true, leader:
         status: z.string(),
         stopping: z.boolean().default(false),
         lagging: z.boolean().default(false),
+        added_by_api: z.boolean().optional(),
         redundancy: z.unknown().optional(),
       })
       .transform(({ redundancy, ...member }) => ({ ...member, ...parseRedundancy(redundancy) })),

@@ -9,6 +9,7 @@ import { findNodes, signalProcess, waitForExit } from "../../components/provider
 import { freePortBlock } from "../support/ports.ts";
 import { createProject, type Project } from "../support/pulumi-project.ts";
 import { SteadyClient, type ClientStats } from "../support/under-load.ts";
+import { until } from "../support/until.ts";
 
 const name = "grow";
 /** Each node's ports are consecutive; the next node's start ten higher. */
@@ -230,8 +231,8 @@ test("a preview shows the joining members and the effect on the others", async (
   await project.write(name, cluster(5));
   const text = await preview();
   assert.match(text, /issues a certificate for grow-4/);
-  assert.match(text, /waits for grow-4/);
-  assert.match(text, /waits for grow-5/);
+  assert.match(text, /adds member grow-4/);
+  assert.match(text, /adds member grow-5/);
   assert.match(text, /cluster\.peers: hot, reloaded without a restart \(adds grow-4, grow-5\)/);
   assert.match(text, /\+ 2 to create\n {4}~ 9 to update/);
 });
@@ -248,7 +249,7 @@ test("scales from three to five under load without restarting the three", async 
 test("scales from five to three under load and removes members before stopping their processes", async () => {
   const before = await pids(3);
   await project.write(name, cluster(3));
-  assert.match(await preview(), /removes member grow-4[\s\S]*removes member grow-5/);
+  assert.match(await preview(), /removes member grow-5[\s\S]*removes member grow-4/);
   let text = "";
   await underLoad(3, async () => {
     text = await up();
@@ -296,24 +297,54 @@ test("any other option restarts one node at a time while writes continue", async
   assert.ok(longest < 10_000, `a request took ${Math.round(longest)} ms`);
 });
 
-test("rejects a restart that would lose the quorum, and starts stopped members first", async () => {
-  const [, , third] = await Promise.all(ids(3).map((id) => findNodes(nodeFile(id, "node.yaml"))));
-  const killed = third?.[0];
-  assert.ok(killed);
+test("starts a stopped member before it restarts another, also from a saved plan", async () => {
+  const [killed = assert.fail()] = await findNodes(nodeFile("grow-3", "node.yaml"));
   await signalProcess(killed, "SIGKILL");
   assert.ok(await waitForExit(killed, 10_000));
-  const before = await pids(2);
   await project.write(name, cluster(3, { consensus: { snapshot_threshold: 3_000 } }));
-  assert.match(
-    await failingUp(),
-    /cannot restart grow-1, grow-2: .* 1 of 3 members would be ready, but a quorum needs 2; not ready: grow-3\. Nothing was changed/,
-  );
-  assert.deepEqual(await pids(2), before);
-  await project.write(name, cluster(3, { consensus: { snapshot_threshold: 2_000 } }));
-  assert.match(await preview(), /the node is not running: it will be started/);
-  await up();
-  assert.deepEqual(await pids(2), before);
+  const plan = nodeFile("grow-3", "plan.json");
+  const { stdout } = await stack.preview({ color: "never", plan });
+  assert.match(stdout, /repairs grow-3, which is not healthy\s+rolling update: restarts grow-1, grow-2 one at a time/);
+  const { stdout: text } = await stack.up({ color: "never", plan });
+  assert.match(text, /process-3 updated[^]*process-1 updated[^]*process-2 updated/);
   await assertVoters(3);
+});
+
+test("readmits a member that was removed through the API, and fails on one that was added there", async () => {
+  const [first = ""] = addresses(3);
+  const post = async (route: string, body: object) => {
+    const headers = { "content-type": "application/json" };
+    const response = await fetch(`${first}/api/v1/cluster/${route}`, {
+      method: "POST",
+      headers,
+      body: JSON.stringify(body),
+    });
+    assert.equal(response.status, 200, await response.text());
+  };
+  await post("remove-node", { node_id: "grow-3" });
+  await until(
+    "grow-3 notices",
+    60_000,
+    async () => (await readiness(addresses(3)[2] ?? ""))?.ready === false || undefined,
+  );
+  await up();
+  await assertVoters(3);
+
+  // The state forgets the two new members, as after a failed update.
+  const state = await stack.exportStack();
+  await post("add-node", { node_id: "grow-4", address: `127.0.0.1:${base + 3 * step + listeners.peer}` });
+  await project.write(name, cluster(5, { consensus: { snapshot_threshold: 3_000 } }));
+  await up();
+  await stack.importStack(state);
+  await project.write(name, cluster(3, { consensus: { snapshot_threshold: 3_000 } }));
+  const text = await failingUp();
+  assert.match(text, /removed member grow-5/);
+  assert.match(text, /grow-4 is a voter, but the stack does not list it: it was added through the API/);
+  await assertVoters(4);
+  await post("remove-node", { node_id: "grow-4" });
+  for (const id of ["grow-4", "grow-5"])
+    for (const node of await findNodes(nodeFile(id, "node.yaml"))) await signalProcess(node, "SIGTERM");
+  await up();
 });
 
 test("destroy stops all nodes and keeps the data; up resumes the cluster", async () => {

@@ -251,7 +251,10 @@ test("a running member keeps its address, and moves to a new name with its load 
 test("after two of three hosts are lost, new hosts and `recover quorum` bring back every write", async () => {
   await Promise.all([at(0).host.powerOff(), at(2).host.powerOff()]);
   await stack.setHosts([await takeHost(["member", "load-balancer"]), at(1), await takeHost()]);
-  assert.match(await expectFailure("up", "--skip-preview"), /cannot remove orders-4 and orders-3/);
+  assert.match(
+    await expectFailure("up", "--skip-preview"),
+    /cannot remove orders-3: the cluster has no quorum[^]*quorumkit recover/,
+  );
   await stack.recoverQuorum(stack.toNode(at(1)));
   await stack.shell("pulumi up --skip-preview\npulumi preview --expect-no-changes\nquorumkit doctor --stack prod");
   await load.verify([connectBalancer(0), connectBalancer(1)]);

@@ -94,7 +94,9 @@ test("a change that needs a restart replaces unhealthy pods first, then one at a
     });
     assert.match(
       await stack.preview(rolling),
-      new RegExp(`rolling update: restarts ${frozen}, ${other}, ${leader} one at a time`),
+      new RegExp(
+        `repairs ${frozen}, which is not healthy\\s+rolling update: restarts ${other}, ${leader} one at a time`,
+      ),
     );
     await timed(t, "rolling three members", () => stack.up(rolling));
   });

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import type { Member } from "../procedures/cluster.ts";
 import { deploy, prepare } from "../procedures/deployment.ts";
-import { expectRestarts } from "../procedures/procedures.ts";
+import { expectRestarts } from "../procedures/rollouts.ts";
 import { type KubernetesStack, startFirstRegion } from "../procedures/targets/kubernetes.ts";
 import { sample } from "../support/matrix.ts";
 import { until } from "../support/until.ts";

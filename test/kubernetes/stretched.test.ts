@@ -72,9 +72,6 @@ test("while a region is down, a rollout that would lose the quorum is rejected, 
   await east.kubectl("scale", "statefulset", "coordinator-us-east", "--replicas", "0");
   await waitForUnreachable(2);
   const output = await west.failingUp(memoryLimit("800Mi"));
-  assert.match(
-    output,
-    /restarting coordinator-us-west-1 is not safe: 2 of 5 members would be ready, but a quorum needs 3/,
-  );
+  assert.match(output, /cannot restart coordinator-us-west-1: 2 of 5 members would be ready, but a quorum needs 3/);
   assert.equal((await (await createRegionClient(west))("/api/v1/kv/later", { value: "still" })).status, 200);
 });

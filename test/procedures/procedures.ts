@@ -1,7 +1,6 @@
 /** The documented procedures of one cluster. None of them waits for anything after its last command. */
 import assert from "node:assert/strict";
 import { findCommands } from "../support/markdown.ts";
-import type { Changes } from "../support/pulumi-project.ts";
 import type { Random } from "../support/random.ts";
 import { until } from "../support/until.ts";
 import { connect, type Member } from "./cluster.ts";
@@ -9,6 +8,7 @@ import type { Deployment } from "./deployment.ts";
 import { fillStore } from "./full-store.ts";
 import { deployFromSecondState, emptyAllDisks, mountAnotherClustersDisks } from "./identity.ts";
 import { move, moveWriteInterval } from "./move.ts";
+import { interruptEachStep, loseTwoOfFive, revertFailedScaleUp, rollOut, updateWithOneDown } from "./rollouts.ts";
 import type { Stack } from "./stack.ts";
 
 export interface Procedure<Kind extends Stack = Stack> {
@@ -24,6 +24,10 @@ export interface Procedure<Kind extends Stack = Stack> {
 export const procedures: readonly Procedure[] = [
   { name: "replace a member twice", members: 3, run: replaceTwice },
   { name: "rolling update", members: 3, writeInterval: 500, run: rollOut },
+  { name: "an update with one member down", members: 3, run: updateWithOneDown },
+  { name: "a failed scale-up is reverted", members: 3, run: revertFailedScaleUp },
+  { name: "an update is interrupted at each step", members: 3, run: interruptEachStep },
+  { name: "two of five disks are lost", members: 5, run: loseTwoOfFive },
   { name: "add members", members: 3, run: ({ stack }) => scale(stack, 5) },
   { name: "remove members", members: 5, run: ({ stack }) => scale(stack, 3) },
   { name: "rotate keys", members: 3, run: rotateKeys },
@@ -45,25 +49,6 @@ async function replaceTwice({ stack }: Deployment, random: Random): Promise<Memb
     await stack.replace(member);
   }
   return kept;
-}
-
-/** A `rolling` option, which each update sets to a new value. */
-let snapshotThreshold = 1_000;
-
-export function rollOut({ stack }: Deployment): Promise<Member> {
-  return expectRestarts(stack, { consensus: { snapshot_threshold: (snapshotThreshold += 1) } });
-}
-
-/** Runs an update, with its preview, that must restart every member. Returns the new leader. */
-export async function expectRestarts(stack: Stack, changes: Changes): Promise<Member> {
-  const listIncarnations = () => Promise.all(stack.members.map((member) => stack.findIncarnation(member)));
-  const before = await listIncarnations();
-  await stack.up(changes, "--yes");
-  assert.ok(
-    (await listIncarnations()).every((incarnation) => !before.includes(incarnation)),
-    "every member has restarted",
-  );
-  return stack.findLeader();
 }
 
 async function scale(stack: Stack, members: number): Promise<Member> {

@@ -69,6 +69,9 @@ export abstract class Stack<Node extends Member = Member> extends Cluster<Node> 
   /** Kills all members, and runs a shell script in the data directory of each. */
   abstract editDisks(script: string): Promise<void>;
 
+  /** Takes down the member that a rolling update would reach last, and keeps its data. */
+  abstract stopLastToRestart(): Promise<void>;
+
   /** Starts the killed members as their supervisor would, and does not wait for them. */
   abstract startMembers(): Promise<void>;
 
@@ -112,6 +115,11 @@ export abstract class Stack<Node extends Member = Member> extends Cluster<Node> 
   async edit({ members, ...changes }: Changes): Promise<void> {
     const size = typeof members === "number" ? await this.resize(members) : {};
     await this.editConfig({ "quorumkit:cluster": layer(changes, size) });
+  }
+
+  /** Reverts the stack file to before these members were added. */
+  removeNewest(count: number): Promise<void> {
+    return this.edit({ members: this.members.length - count });
   }
 
   protected async editConfig(config: Changes): Promise<void> {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { checkProcedure, deploy, prepare } from "../procedures/deployment.ts";
 import { fillStore } from "../procedures/full-store.ts";
 import { ensureOldPackage } from "./old-release.ts";
-import { expectRestarts } from "../procedures/procedures.ts";
+import { expectRestarts } from "../procedures/rollouts.ts";
 import { installPackage } from "../procedures/project.ts";
 import { LocalStack } from "../procedures/targets/local-cluster.ts";
 import { sample } from "../support/matrix.ts";

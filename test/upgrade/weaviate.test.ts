@@ -12,7 +12,7 @@ import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
 import { apiKey } from "../procedures/cluster.ts";
 import { listProcesses, type ProcessMember } from "../procedures/processes.ts";
 import { ensureOldPackage } from "./old-release.ts";
-import { expectRestarts } from "../procedures/procedures.ts";
+import { expectRestarts } from "../procedures/rollouts.ts";
 import { installPackage } from "../procedures/project.ts";
 import { LocalStack } from "../procedures/targets/local-cluster.ts";
 

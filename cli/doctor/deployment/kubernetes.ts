@@ -32,13 +32,9 @@ async function connect(set: DeployedStatefulSet): Promise<KubernetesClient> {
   throw new Error(`the context ${api.context} does not have this stack's StatefulSet ${namespace}/${statefulSet}`);
 }
 
-function probe(
-  api: KubernetesClient,
-  { namespace, nodes, cluster, joinToken }: DeployedStatefulSet,
-  withView: boolean,
-) {
+function probe(api: KubernetesClient, { namespace, nodes, cluster, joinToken }: DeployedStatefulSet) {
   return withForwards(api, namespace, nodes, (forwarded) =>
-    probeMembers(nodeApi(cluster, joinToken), forwarded, AbortSignal.timeout(timeout), withView),
+    probeMembers(nodeApi(cluster, joinToken), forwarded, AbortSignal.timeout(timeout)),
   );
 }
 
@@ -51,7 +47,7 @@ export async function forwardToMember(
   if (members === undefined) return notChecked(name, "the state has no members", `pulumi up --stack ${context.stack}`);
   try {
     const api = await connect(members);
-    const responding = (await probe(api, members, false)).filter(({ response: readiness }) => readiness !== undefined);
+    const responding = (await probe(api, members)).filter(({ response: readiness }) => readiness !== undefined);
     const chosen = responding.find(({ response: readiness }) => readiness?.ready) ?? responding[0];
     const member = members.nodes.find(({ id }) => id === chosen?.node.id);
     if (member === undefined) {
@@ -72,7 +68,7 @@ export async function checkWitness(witness: DeployedStatefulSet, alone: boolean)
   const name = "Witness";
   let statuses: Awaited<ReturnType<typeof probe>>;
   try {
-    statuses = await probe(await connect(witness), witness, true);
+    statuses = await probe(await connect(witness), witness);
   } catch (error) {
     return notChecked(name, describeError(error), accessFix);
   }

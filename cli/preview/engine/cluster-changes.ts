@@ -21,7 +21,7 @@ const statefulSetType = "kubernetes:apps/v1:StatefulSet";
 /** Node inputs and outputs that are reloaded, and those that do not affect a running node. Any other change restarts it. */
 const reloaded = /^(?:files|copies|configChecksum)\b/;
 const inert =
-  /^(?:config|secretConfig|onChange|keepData|startTimeout|stopTimeout|pid|owner|ownerToken|ssh(?:Host|Port|User)|jumpHost|identityFile|knownHostsFile)\b/;
+  /^(?:config|secretConfig|onChange|members|rolls|keepData|startTimeout|stopTimeout|pid|owner|ownerToken|ssh(?:Host|Port|User)|jumpHost|identityFile|knownHostsFile)\b/;
 
 /** The changes to the members' StatefulSet whose effect is known. */
 const predictable =

@@ -3,7 +3,7 @@ import { beforeEach, describe, test } from "node:test";
 import type { Context, Properties } from "../core/handler.ts";
 import type { ReadyResponse } from "../node/ready.ts";
 import { clusterMembers } from "./cluster-members.ts";
-import { parseClusterView, type NodeApi } from "./node-api.ts";
+import { type ListedMember, parseClusterView, type NodeApi } from "./node-api.ts";
 
 interface FakeCluster {
   /** IDs of the nodes that respond; the ready ones are also members or learners. */
@@ -15,6 +15,9 @@ interface FakeCluster {
   removed: [string, string][];
   /** The error with which the nodes reject a removal. */
   objection: string | undefined;
+  /** How many removal requests are answered with "draining". */
+  draining: number;
+  addedByApi: (id: string) => boolean | undefined;
 }
 
 let model: FakeCluster;
@@ -50,11 +53,21 @@ const api: NodeApi = {
       clusterId: "c1",
       leader: model.leader,
       members: [
-        ...model.voters.map((id) => ({ id, voter: true })),
+        ...model.voters.map(
+          (id) =>
+            ({
+              id,
+              voter: true,
+              addedByApi: model.addedByApi(id),
+              ...(!model.up.has(id) && { unreachable: true }),
+            }) as ListedMember,
+        ),
         ...model.learners.map((id) => ({ id, voter: false })),
       ],
     }),
+  transfer: () => assert.fail("the leadership does not move"),
   remove: (through, id) => {
+    if (model.draining-- > 0) return Promise.resolve("its data is moving");
     if (model.objection !== undefined) return Promise.reject(new Error(model.objection));
     model.removed.push([through.id, id]);
     model.voters = model.voters.filter((voter) => voter !== id);
@@ -62,7 +75,7 @@ const api: NodeApi = {
   },
 };
 
-const handler = clusterMembers(() => api, 0);
+const handler = clusterMembers(() => api);
 
 function ids(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `n${index + 1}`);
@@ -75,7 +88,16 @@ function inputsFor(count: number, more: Properties = {}): Properties {
 
 beforeEach(() => {
   lines = [];
-  model = { up: new Set(ids(5)), voters: ids(5), learners: [], leader: "n1", removed: [], objection: undefined };
+  model = {
+    up: new Set(ids(5)),
+    voters: ids(5),
+    learners: [],
+    leader: "n1",
+    removed: [],
+    objection: undefined,
+    draining: 0,
+    addedByApi: () => false,
+  };
 });
 
 describe("create", () => {
@@ -86,10 +108,12 @@ describe("create", () => {
   });
 
   test("only waits for a single node to be ready", async () => {
+    model.voters = ["n1"];
     assert.equal((await handler.create(context, inputsFor(1))).state["clusterId"], "");
   });
 
   test("reports the unmet conditions on timeout", async () => {
+    model.voters = ids(3);
     model.up.delete("n2");
     await assert.rejects(
       handler.create(context, inputsFor(3)),
@@ -130,14 +154,14 @@ describe("scaling down", () => {
     model.up = new Set(["n1", "n4", "n5"]);
     await assert.rejects(
       update(5, 3),
-      /cannot remove n4 and n5: removing n5 would lose the quorum.*not ready: n2, n3\. Nothing was removed/,
+      /cannot remove n5: removing n5 would lose the quorum.*not ready: n2, n3\nn2 does not respond/,
     );
     assert.deepEqual(model.removed, []);
   });
 
   test("removes no member if no remaining member is ready", async () => {
     model.up = new Set(["n4", "n5"]);
-    await assert.rejects(update(5, 3), /none of the remaining members \(n1, n2, n3\) is ready/);
+    await assert.rejects(update(5, 3), /cannot remove n5: the cluster has no quorum.*quorumkit recover/s);
   });
 
   test("removes members once a briefly unready member is ready", async () => {
@@ -152,11 +176,17 @@ describe("scaling down", () => {
       },
     };
     const state = { ...inputsFor(5), clusterId: "c1" };
-    await clusterMembers(() => late, 60_000).update(context, "orders", state, inputsFor(3));
+    await clusterMembers(() => late).update(context, "orders", state, inputsFor(3, { readyTimeout: "60s" }));
     assert.deepEqual(
       model.removed.map(([, removed]) => removed),
       ["n5", "n4"],
     );
+  });
+
+  test("repeats the removal while the member's data is moving", async () => {
+    model.draining = 2;
+    await update(5, 3);
+    assert.deepEqual(model.voters, ids(3));
   });
 
   test("fails if the node rejects the removal", async () => {
@@ -178,8 +208,9 @@ describe("preview", () => {
     (await handler.diff(context, "orders", state(from), inputsFor(to))).notes;
 
   test("lists added and removed members", async () => {
-    assert.deepEqual(await notes(3, 5), ["waits for n4", "waits for n5"]);
-    assert.deepEqual(await notes(5, 3), ["removes member n4", "removes member n5"]);
+    assert.deepEqual(await notes(5, 3), ["removes member n5", "removes member n4"]);
+    model.voters = ids(3);
+    assert.deepEqual(await notes(3, 5), ["adds member n4", "adds member n5"]);
     assert.deepEqual(model.removed, []);
   });
 
@@ -241,16 +272,15 @@ test("an update fails if the recorded members are unreadable, because it could n
   await assert.rejects(handler.update(context, "orders", { nodes: [{ id: "n5" }] }, inputsFor(3)), /nodes\.0\.address/);
 });
 
-describe("on hosts", () => {
-  const ssh = { host: "10.0.0.1", sshPort: 22, sshUser: "root", node: "/bin/node" };
-  const onHosts = (names: string) => {
-    const nodes = names.split(" ").map((id) => ({ id, address: `https://${id}`, checksum: "a", ssh }));
+describe("other changes of the membership", () => {
+  const inputsWith = (names: string) => {
+    const nodes = names.split(" ").map((id) => ({ id, address: `https://${id}`, checksum: "a" }));
     return inputsFor(0, { nodes });
   };
 
   test("removes a dead member at once, but a healthy one only after the new members have joined", async () => {
     model = { ...model, up: new Set(["b", "c", "d", "e"]), voters: ["a", "b", "c"], leader: "c" };
-    const update = () => handler.update(context, "orders", onHosts("a b c"), onHosts("c d e"));
+    const update = () => handler.update(context, "orders", inputsWith("a b c"), inputsWith("c d e"));
     await assert.rejects(update(), /d is not ready/);
     assert.deepEqual(model.voters, ["b", "c"]);
     model.voters.push("d", "e");
@@ -260,20 +290,57 @@ describe("on hosts", () => {
 
   test("removes a member that joined in an update that was then reverted", async () => {
     model = { ...model, up: new Set(["a", "b", "c", "d"]), voters: ["a", "b", "c", "d"], leader: "a" };
-    const [old, inputs] = [{ ...onHosts("a b c"), clusterId: "c1" }, onHosts("a b c")];
-    assert.deepEqual(
-      (await handler.diff(context, "orders", old, inputs)).notes.at(-1),
-      "removes member d, which is not listed",
-    );
+    const [old, inputs] = [{ ...inputsWith("a b c"), clusterId: "c1" }, inputsWith("a b c")];
+    assert.deepEqual((await handler.diff(context, "orders", old, inputs)).notes.at(-1), "removes member d");
     await handler.update(context, "orders", old, inputs);
     assert.deepEqual(model.voters, ["a", "b", "c"]);
+  });
+
+  test("removes such a member from a cluster that is reverted to one member", async () => {
+    model = { ...model, up: new Set(["a", "b"]), voters: ["a", "b"], leader: "a" };
+    await handler.update(context, "orders", inputsWith("a"), inputsWith("a"));
+    assert.deepEqual(model.voters, ["a"]);
+  });
+
+  const kept: [string, FakeCluster["addedByApi"], string][] = [
+    ["an operator has added it", (id) => id === "d", "it was added through the API"],
+    ["the nodes cannot tell who has", () => undefined, "this stack may not have added it"],
+    ["the stack's own members were added to another cluster", (id) => id !== "d", "this stack may not have added it"],
+  ];
+  for (const [condition, addedByApi, reason] of kept) {
+    test(`fails and names an unlisted voter if ${condition}`, async () => {
+      model = { ...model, up: new Set(["a", "b", "c", "d"]), voters: ["a", "b", "c", "d"], leader: "a", addedByApi };
+      const inputs = inputsWith("a b c");
+      const message = `d is a voter, but the stack does not list it: ${reason}`;
+      const { notes } = await handler.diff(context, "orders", { ...inputs, clusterId: "c1" }, inputs);
+      assert.match(notes.join(), new RegExp(`^the update would currently be rejected: ${message}`));
+      await assert.rejects(handler.update(context, "orders", inputs, inputs), new RegExp(message));
+      assert.deepEqual(model.removed, []);
+    });
+  }
+
+  test("ignores the members of an external etcd", async () => {
+    model = { ...model, up: new Set(["a"]), voters: ["a"] };
+    const members = [{ id: "etcd-1", voter: true, addedByApi: false }];
+    const view: NodeApi["view"] = () => Promise.resolve({ clusterId: "c1", leader: "etcd-1", members });
+    await clusterMembers(() => ({ ...api, view })).create(context, inputsWith("a"));
+    assert.deepEqual(model.removed, []);
+  });
+
+  test("does not wait for a member that is away, but requires it to be a voter", async () => {
+    model = { ...model, up: new Set(["a", "b"]), voters: ["a", "b", "c"], leader: "a" };
+    const old = inputsWith("a b c");
+    const nodes = (old["nodes"] as { id: string }[]).map((node) => ({ ...node, away: node.id === "c" }));
+    await handler.update(context, "orders", old, { ...old, nodes });
+    model.voters.pop();
+    await assert.rejects(handler.update(context, "orders", old, { ...old, nodes }), /does not list c among the voting/);
   });
 
   test("does not give up the members of a different cluster", async () => {
     model = { ...model, up: new Set(["a", "b"]), voters: ["a", "b"], leader: "b" };
     const view: NodeApi["view"] = ({ id }) =>
       Promise.resolve({ clusterId: id, leader: id, members: [{ id, voter: true }] });
-    const update = clusterMembers(() => ({ ...api, view }), 0).update(context, "orders", onHosts("a"), onHosts("b"));
+    const update = clusterMembers(() => ({ ...api, view })).update(context, "orders", inputsWith("a"), inputsWith("b"));
     await assert.rejects(update, /a is in a different cluster than b/);
   });
 });

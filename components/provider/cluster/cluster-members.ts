@@ -1,29 +1,41 @@
 /**
- * `quorumkit:cluster:ClusterMembers`: waits until the members form one cluster, and removes members before their processes
- * are stopped (Pulumi runs deletes at the end of an update). Deleting this resource is a no-op: stopped nodes keep their
+ * `quorumkit:cluster:ClusterMembers`: runs after the nodes, and carries out the `add` and `remove` steps of a rollout. Pulumi
+ * stops the removed members afterwards, because it deletes last. Deleting this resource is a no-op: stopped nodes keep their
  * data and remain members of the stopped cluster.
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
+import { ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
+import type * as z from "zod";
 import { clusterMembersInputs } from "../../resources/host/inputs/cluster.ts";
-import type { Handler, Properties } from "../core/handler.ts";
-import { readInputs } from "../core/inputs.ts";
 import { createHandler } from "../core/create-handler.ts";
+import { type Context, type Handler, type Properties, rejectionNotePrefix } from "../core/handler.ts";
+import { readInputs } from "../core/inputs.ts";
 import {
-  listBacklogs,
-  listPendingRotations,
+  followMembers,
+  getClusterId,
   isReady,
-  isView,
+  listBacklogs,
+  listFailedRestores,
+  listPendingRotations,
+  listUnmetConditions,
+  lostQuorumHint,
   type MemberStatus,
   probeMembers,
-  waitForCluster,
 } from "./formation.ts";
-import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
-import { prepareRemovals, removeMembers } from "./remove-members.ts";
+import { type ConnectNodes, getRecordedToken, type NodeApi } from "./node-api.ts";
+import { listCurrentNodes } from "./recorded-nodes.ts";
+import { listDueRemovals, removeMembers } from "./remove-members.ts";
+import { describeSteps, describeSurplus, evaluateRollout } from "./rollout.ts";
+import { electionMs } from "./safe-stop.ts";
+
+type Inputs = z.output<typeof clusterMembersInputs>;
 
 const recordedNodesSchema = clusterMembersInputs.pick({ nodes: true });
 
-/** Creates the handler. `timeoutMs` is how long a removal waits for members to be ready. */
-export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_000): Handler {
+const restoreGraceMs = 2_000;
+
+export function clusterMembers(connect: ConnectNodes<NodeApi>): Handler {
   return createHandler(clusterMembersInputs, {
     replacing: ["cluster"],
     secrets: ["joinToken"],
@@ -31,77 +43,91 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_00
     getId: ({ cluster }) => cluster,
 
     async diffLive({ signal }, { old, inputs, changes }) {
-      const before = getRecordedNodes(old);
-      const has = (nodes: readonly ClusterNode[], id: string) => nodes.some((node) => node.id === id);
-      const removed = before.filter(({ id }) => !has(inputs.nodes, id)).map(({ id }) => `removes member ${id}`);
-      const added = inputs.nodes.filter(({ id }) => !has(before, id)).map(({ id }) => `waits for ${id}`);
-      if (changes.length > 0) return { notes: [...removed, ...added] };
-      // Killed members are restarted by their own resources, which do not wait for each other.
-      const statuses = await probeMembers(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
-      const down = statuses.filter(({ response }) => response?.ready !== true).map(({ node }) => node.id);
-      const notes = [
-        ...down.map((id) => `waits for ${id}, which is not ready`),
-        ...listUnknownMembers(statuses).map(({ id }) => `removes member ${id}, which is not listed`),
-        ...listBacklogs(statuses),
-        ...listPendingRotations(statuses),
-      ];
+      const { nodes, ...goals } = listCurrentNodes(inputs.nodes, getRecordedNodes(old));
+      const statuses = await probeMembers(
+        connect(inputs.cluster, inputs.joinToken, getRecordedToken(old)),
+        nodes,
+        signal,
+      );
+      // Their own resources start them first.
+      const down = statuses.filter((status) => !isReady(status)).map(({ node }) => node.id);
+      const rollout = evaluateRollout(statuses, { ...goals, restart: down });
+      const steps = rollout.steps.filter(({ action }) => action === "add" || action === "remove");
+      const notes = describeSteps(rollout, steps);
+      if (rollout.surplus.length > 0) notes.push(`${rejectionNotePrefix}${describeSurplus(rollout)}`);
+      if (changes.length > 0) return { notes };
+      notes.push(...down.map((id) => `waits for ${id}, which is not ready`));
+      notes.push(...listBacklogs(statuses), ...listPendingRotations(statuses));
       // A restore or a quorum recovery gives the same nodes a new cluster ID.
-      const ids = statuses.flatMap(({ view }) => (isView(view) ? [view.clusterId] : []));
-      const newId = ids.find((id) => id !== old["clusterId"]);
-      if (newId !== undefined) notes.push(`records the new cluster ID ${newId}`);
+      const id = getClusterId(statuses);
+      if (id !== "" && id !== old["clusterId"]) notes.push(`records the new cluster ID ${id}`);
       return notes.length === 0 ? {} : { notes, drift: "clusterId" };
     },
 
     predictOutputs: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
 
-    async update({ signal, log }, inputs, old) {
-      const before = getRecordedNodes(old);
-      const dropped = before.filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
-      const waitForMembers = () =>
-        waitForCluster(
-          connect(inputs.cluster, inputs.joinToken),
-          inputs.nodes,
-          parseDuration(inputs.readyTimeout),
-          signal,
-          (line) => void log("info", line),
-        );
+    async update(context, inputs, old) {
       const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
-      const probe = () => probeMembers(api, [...inputs.nodes, ...dropped], signal);
-      const remove = async (nodes: readonly ClusterNode[]): Promise<void> => {
-        if (nodes.length === 0) return;
-        const { removals } = await prepareRemovals(probe, nodes, { timeoutMs, signal });
-        await removeMembers(api, removals, { log, signal });
-      };
-      const statuses = ownsMembership(inputs.nodes) ? await probe() : [];
-      const leaving = [...dropped, ...listUnknownMembers(statuses)];
-      if (leaving.length > 0 && inputs.nodes.some(({ id }) => !before.some((node) => node.id === id))) {
-        // New members join before the old ones leave. But etcd adds no member while another is down.
-        const ready = statuses.filter(isReady).map(({ node }) => node);
-        await remove(leaving.filter((node) => !ready.includes(node)));
-        await waitForMembers();
-      }
-      await remove(leaving);
-      return { ...inputs, clusterId: await waitForMembers() };
+      return { ...inputs, clusterId: await converge(api, inputs, old, context) };
     },
   });
 }
 
-/** On other targets, members may have been added by hand. */
-function ownsMembership(nodes: readonly ClusterNode[]): boolean {
-  return nodes.some(({ ssh }) => ssh !== undefined);
-}
-
-/** Returns the members that joined in an update that failed and was then reverted. The state does not have them. */
-function listUnknownMembers(statuses: readonly MemberStatus[]): ClusterNode[] {
-  const known = statuses.map(({ node }) => node);
-  if (!ownsMembership(known)) return [];
-  const ids = new Set(statuses.flatMap(({ view }) => (isView(view) ? view.members.map(({ id }) => id) : [])));
-  return [...ids]
-    .filter((id) => !known.some((node) => node.id === id))
-    .map((id) => ({ id, address: "", checksum: "" }));
-}
-
-function getRecordedNodes(old: Properties): ClusterNode[] {
+function getRecordedNodes(old: Properties): Inputs["nodes"] {
   // An unreadable list must not count as empty, or leaving members would be stopped without being removed.
   return old["nodes"] === undefined ? [] : readInputs(recordedNodesSchema, old).nodes;
+}
+
+/** Returns the cluster's ID once its voters are the wanted nodes. New members join on their own. */
+async function converge(api: NodeApi, inputs: Inputs, old: Properties, { log, signal }: Context): Promise<string> {
+  const { nodes, ...goals } = listCurrentNodes(inputs.nodes, getRecordedNodes(old));
+  // The probe of a dead host takes long.
+  const removed = new Set<string>();
+  const observe = async () => {
+    const remaining = nodes.filter(({ id }) => !removed.has(id));
+    return evaluateRollout(await probeMembers(api, remaining, signal), goals);
+  };
+  const timeoutMs = parseDuration(inputs.readyTimeout);
+  const tracker = new ProgressTracker();
+  const measure = followMembers((line) => void log("info", line));
+  let deadline = Date.now() + timeoutMs;
+  let rotations = "";
+  let failedSince: number | undefined;
+  for (let pause = 50; ; pause = Math.min(pause * 1.5, 1_000)) {
+    await delay(pause, undefined, { signal });
+    const rollout = await observe();
+    const statuses = rollout.statuses.filter(({ node }) => !goals.leaving.includes(node.id));
+    if (listDueRemovals(rollout.steps).length > 0 && !statuses.some(isStarting)) {
+      // Waiting does not bring back a lost majority.
+      const limit = statuses.some(isReady) ? timeoutMs : Math.min(timeoutMs, electionMs);
+      const ids = await removeMembers(api, observe, { log, signal, timeoutMs: limit });
+      for (const id of ids) removed.add(id);
+      if (ids.length > 0) deadline = Date.now() + timeoutMs;
+      continue;
+    }
+    const lines = listUnmetConditions(statuses, goals.elsewhere);
+    if (lines.length === 0 && rollout.steps.length === 0) {
+      if (rollout.surplus.length > 0) throw new Error(describeSurplus(rollout));
+      return getClusterId(statuses);
+    }
+    const failures = listFailedRestores(statuses);
+    // A member that has just been given a corrected config may still report the previous failure.
+    failedSince = failures.length === 0 ? undefined : (failedSince ?? Date.now());
+    if (failedSince !== undefined && Date.now() - failedSince >= restoreGraceMs) {
+      throw new Error(`the restore failed, so the cluster is not serving requests:\n${failures.join("\n")}`);
+    }
+    // Members rotate keys one at a time, so the timeout applies to each step of the rotation.
+    const pending = listPendingRotations(statuses).join();
+    if (tracker.advance(measure(statuses)).length > 0 || pending !== rotations) deadline = Date.now() + timeoutMs;
+    rotations = pending;
+    if (Date.now() + pause < deadline) continue;
+    const problem = `the nodes did not form a cluster within ${timeoutMs / 1_000} s of their last progress (the target's start_timeout):`;
+    const advice = statuses.length > 1 && old["nodes"] && !statuses.some(isReady) ? [lostQuorumHint] : [];
+    throw new Error([problem, ...lines, ...advice].join("\n"));
+  }
+}
+
+/** Whether the node is restoring or copying data, after which it may have a quorum. */
+function isStarting({ response }: MemberStatus): boolean {
+  return response?.ready === false && Object.keys(response.progress ?? {}).length > 0;
 }

@@ -1,16 +1,9 @@
-/** Waits until the nodes form one cluster. */
-import { setTimeout as delay } from "node:timers/promises";
-import {
-  createProgressPrinter,
-  type ProgressCounters,
-  ProgressTracker,
-} from "@quorumkit/schema/internal/kit/progress.ts";
+/** Probes the members, and tells whether they form one cluster. */
+import { createProgressPrinter, type ProgressCounters } from "@quorumkit/schema/internal/kit/progress.ts";
 import { describeBacklog, measureCatchUp } from "@quorumkit/schema/internal/redundancy.ts";
 import { restoreFailure } from "@quorumkit/schema";
 import { followStartup, type ReadyResponse, getReloadError } from "../node/ready.ts";
 import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
-
-const restoreGraceMilliseconds = 2_000;
 
 export interface MemberStatus {
   node: ClusterNode;
@@ -19,25 +12,31 @@ export interface MemberStatus {
   view: ClusterView | string | undefined;
 }
 
-/** Probes every node once. Requests the cluster view only if `isMultiMember`, since a single node forms no cluster. */
+/** Probes every node once. The `node` of a status has the address that has responded. */
 export function probeMembers(
   api: NodeApi,
   nodes: readonly ClusterNode[],
   signal: AbortSignal,
-  isMultiMember = nodes.length > 1,
 ): Promise<MemberStatus[]> {
-  return Promise.all(
-    nodes.map(async (node) => {
-      const response = await api.ready(node, signal);
-      const view = response?.ready === true && isMultiMember ? await api.view(node, signal) : undefined;
-      return { node, response, view };
-    }),
-  );
+  const probe = async (node: ClusterNode): Promise<MemberStatus> => {
+    const { id, address, formerAddress = address } = node;
+    const response = await api.ready(node, signal);
+    if (response?.nodeId !== id && formerAddress !== address) return probe({ ...node, address: formerAddress });
+    if (response?.ready !== true || response.standalone) return { node, response, view: undefined };
+    const view = await api.view(node, signal);
+    // The members of an external etcd are not ours to count or to remove.
+    const isExternal = isView(view) && !view.members.some((member) => member.id === id);
+    return { node, response, view: isExternal ? "it is not a member of its etcd" : view };
+  };
+  return Promise.all(nodes.map(probe));
 }
 
-/** Returns one line per unmet condition; empty if the nodes form one cluster that accepts only the current keys. Pure. */
-export function listUnmetConditions(statuses: readonly MemberStatus[]): string[] {
-  const lines = listClusterProblems(statuses);
+/**
+ * Returns one line per unmet condition; empty if the nodes form one cluster that accepts only the current keys. Pure.
+ * @param away the members that must be voters, but are not probed
+ */
+export function listUnmetConditions(statuses: readonly MemberStatus[], away: readonly string[] = []): string[] {
+  const lines = listClusterProblems(statuses, away);
   return lines.length > 0 ? lines : [...listBacklogs(statuses), ...listPendingRotations(statuses)];
 }
 
@@ -66,9 +65,9 @@ export function listFailedRestores(statuses: readonly MemberStatus[]): string[] 
   );
 }
 
-function listClusterProblems(statuses: readonly MemberStatus[]): string[] {
+function listClusterProblems(statuses: readonly MemberStatus[], away: readonly string[]): string[] {
   const memberProblems = statuses.flatMap((status) => listMemberProblems(status, statuses.length > 1));
-  if (memberProblems.length > 0 || statuses.length < 2) return memberProblems;
+  if (memberProblems.length > 0) return memberProblems;
   const views = statuses.flatMap(({ node, view }) => (isView(view) ? [{ id: node.id, view }] : []));
   const lines: string[] = [];
   if (new Set(views.map(({ view }) => view.clusterId)).size > 1) {
@@ -84,7 +83,7 @@ function listClusterProblems(statuses: readonly MemberStatus[]): string[] {
   for (const { id, view } of views) {
     if (view.leader === undefined) lines.push(`${id} sees no leader`);
     const voters = new Set(view.members.filter(({ voter }) => voter).map((member) => member.id));
-    const absent = statuses.map(({ node }) => node.id).filter((other) => !voters.has(other));
+    const absent = [...statuses.map(({ node }) => node.id), ...away].filter((other) => !voters.has(other));
     if (absent.length > 0) lines.push(`${id} does not list ${absent.join(" and ")} among the voting members`);
   }
   return lines;
@@ -143,41 +142,11 @@ export function followMembers(print: (line: string) => void): (statuses: readonl
   };
 }
 
-/** Polls until the nodes form one cluster and returns its ID (empty for a single node). Throws with the unmet conditions. */
-export async function waitForCluster(
-  api: NodeApi,
-  nodes: readonly ClusterNode[],
-  milliseconds: number,
-  signal: AbortSignal,
-  print: (line: string) => void,
-): Promise<string> {
-  const tracker = new ProgressTracker();
-  const measure = followMembers(print);
-  let deadline = Date.now() + milliseconds;
-  let rotationState = "";
-  let failedSince: number | undefined;
-  for (let pause = 50; ; pause = Math.min(pause * 1.5, 1_000)) {
-    signal.throwIfAborted();
-    const statuses = await probeMembers(api, nodes, signal);
-    const lines = listUnmetConditions(statuses);
-    const view = statuses[0]?.view;
-    if (lines.length === 0) return isView(view) ? view.clusterId : "";
-    const failures = listFailedRestores(statuses);
-    // A member that has just been given a corrected config may still report the previous failure.
-    failedSince = failures.length === 0 ? undefined : (failedSince ?? Date.now());
-    if (failedSince !== undefined && Date.now() - failedSince >= restoreGraceMilliseconds) {
-      throw new Error(`the restore failed, so the cluster is not serving requests:\n${failures.join("\n")}`);
-    }
-    const state = listPendingRotations(statuses).join();
-    // Members rotate keys one at a time, so the timeout applies to each step of the rotation.
-    if (state !== rotationState) deadline = Date.now() + milliseconds;
-    rotationState = state;
-    if (tracker.advance(measure(statuses)).length > 0) deadline = Date.now() + milliseconds;
-    if (Date.now() + pause >= deadline) {
-      throw new Error(
-        `the nodes did not form a cluster within ${milliseconds / 1_000} s of their last progress (the target's start_timeout):\n${lines.join("\n")}`,
-      );
-    }
-    await delay(pause, undefined, { signal });
-  }
+/** Returns the ID of the cluster that the nodes form. It is empty for a single node. */
+export function getClusterId(statuses: readonly MemberStatus[], hasOtherMembers = false): string {
+  const view = statuses.map((status) => status.view).find(isView);
+  return view !== undefined && (statuses.length > 1 || hasOtherMembers) ? view.clusterId : "";
 }
+
+export const lostQuorumHint =
+  "If a majority of the members has lost its data, the cluster cannot recover automatically: run quorumkit recover quorum (docs/runbooks/procedures/quorum-lost.md)";

@@ -1,19 +1,9 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { beforeEach, describe, test } from "node:test";
-import { jwtVerify } from "jose";
 import type { Context, Properties } from "../core/handler.ts";
 import type { ReadyResponse } from "../node/ready.ts";
-import {
-  leaderApi,
-  type LeaderApi,
-  leaderLast,
-  type LeaderLastDeps,
-  type RolloutGates,
-  withRolloutGate,
-} from "./leader-last.ts";
+import { leaderLast, type LeaderLastDeps } from "./leader-last.ts";
+import type { NodeApi } from "./node-api.ts";
 
 interface FakeCluster {
   ready: Set<string>;
@@ -24,12 +14,12 @@ interface FakeCluster {
   /** The leadership transfers, as [requested via, target]. */
   transfers: [string, string][];
   objection: string | undefined;
+  /** The members that still listen at the previous address. */
+  moved: Set<string>;
 }
 
 let model: FakeCluster;
 let lines: string[];
-/** The address at which each member's readiness was probed. */
-let probedAddresses: Map<string, string>;
 
 const context: Context = {
   urn: "urn",
@@ -40,9 +30,9 @@ const context: Context = {
   signal: new AbortController().signal,
 };
 
-const api: LeaderApi = {
+const api: NodeApi = {
   ready: ({ id, address }) => {
-    probedAddresses.set(id, address);
+    if (model.moved.has(id) !== address.endsWith("/before")) return Promise.resolve(undefined);
     const response: ReadyResponse = {
       ready: model.ready.has(id),
       nodeId: id,
@@ -59,7 +49,7 @@ const api: LeaderApi = {
     Promise.resolve({
       clusterId: "c1",
       leader: model.leader,
-      members: model.voters.map((id) => ({ id, voter: true })),
+      members: model.voters.map((id) => ({ id, voter: true, ...(!model.ready.has(id) && { unreachable: true }) })),
     }),
   remove: () => Promise.reject(new Error("nobody is removed here")),
   transfer: (through, to) => {
@@ -72,7 +62,7 @@ const api: LeaderApi = {
 
 const deps: LeaderLastDeps = {
   connect: () => api,
-  inspect: (_host, container) => {
+  inspect: ({ container }) => {
     const rolls = model.made.get(container);
     return Promise.resolve(rolls === undefined ? undefined : { rolls });
   },
@@ -91,16 +81,21 @@ function inputs(count: number, rolls = "b", more: Properties = {}): Properties {
     container: `stack-${id}`,
     rolls,
   }));
-  return { cluster: "orders", nodes, dockerHost: "unix:///d", joinToken: "t".repeat(48), ...more };
+  return { cluster: "orders", nodes, dockerHost: "unix:///d", joinToken: "t".repeat(48), repairs: [], ...more };
 }
 
 function update(count = 3, old = inputs(count, "a")): Promise<Properties> {
   return handler.update(context, "orders", old, inputs(count));
 }
 
+/** The update does not restart n2, so nothing repairs it. */
+function breakCurrentMember(): void {
+  model.made.set("stack-n2", "b");
+  model.ready.delete("n2");
+}
+
 beforeEach(() => {
   lines = [];
-  probedAddresses = new Map();
   model = {
     ready: new Set(ids(3)),
     voters: ids(3),
@@ -108,28 +103,27 @@ beforeEach(() => {
     made: new Map(ids(3).map((id) => [`stack-${id}`, "a"])),
     transfers: [],
     objection: undefined,
+    moved: new Set(),
   };
 });
 
-test("probes a member that awaits a restart at its current address, and others at their planned address", async () => {
+test("finds the members that still listen at their previous addresses", async () => {
   model.made.set("stack-n1", "b");
+  model.moved = new Set(["n2", "n3"]);
+  model.leader = "n2";
   const nodes = (inputs(3, "a")["nodes"] as { address: string }[]).map((node) => ({
     ...node,
     address: `${node.address}/before`,
   }));
   await update(3, inputs(3, "a", { nodes }));
-  assert.deepEqual(Object.fromEntries(probedAddresses), {
-    n1: "http://127.0.0.1:8080",
-    n2: "http://127.0.0.1:8081/before",
-    n3: "http://127.0.0.1:8082/before",
-  });
+  assert.deepEqual(model.transfers, [["n2", "n1"]]);
 });
 
 describe("update", () => {
   test("transfers leadership to the member that restarts last", async () => {
     await update();
     assert.deepEqual(model.transfers, [["n1", "n3"]]);
-    assert.deepEqual(lines, ["info: n3 is the leader during the restart of n1, n2"]);
+    assert.deepEqual(lines, ["info: moved the leadership to n3"]);
   });
 
   test("does not transfer leadership if the leader already restarts last", async () => {
@@ -153,50 +147,50 @@ describe("update", () => {
   });
 
   test("is rejected if the cluster cannot tolerate a restart", async () => {
-    model.ready.delete("n2");
+    breakCurrentMember();
     await assert.rejects(
       update(),
-      /^Error: cannot restart n1, n2, n3: .* 1 of 3 members would be ready, but a quorum needs 2; not ready: n2\. Nothing was changed\. Fix: /,
+      /^Error: cannot restart n1: 1 of 3 members would be ready, but a quorum needs 2; not ready: n2\n/,
     );
     assert.deepEqual(model.transfers, []);
   });
 
-  test("holds back the next container until the replaced one has its copies and the others are still ready", async () => {
-    const backlog: (number | null)[] = [];
-    const copying: LeaderApi = {
-      ...api,
-      ready: async (node, signal) => {
-        const [missingCopies = 0] = node.id === "n1" ? backlog.splice(0, 1) : [];
-        const response = await api.ready(node, signal);
-        return response && { ...response, redundancy: { missingCopies, acceptsWrites: true } };
-      },
-    };
-    const gates: RolloutGates = new Map();
-    await leaderLast({ ...deps, connect: () => copying, gates }).update(context, "orders", inputs(3, "a"), inputs(3));
-    const ready = withRolloutGate({ ...handler, update: () => Promise.resolve({ status: "ready" }) }, gates);
-    model.made.set("stack-n1", "b");
-    backlog.push(null, 20, 5);
-    await ready.update(context, "stack-n1", {}, {});
-    assert.deepEqual(backlog, []);
+  test("repairs a stopped member first, also if nothing else about it changes", async () => {
+    model.made.delete("stack-n3");
+    model.ready.delete("n3");
+    for (const rolls of ["a", "b"])
+      assert.deepEqual(await handler.completeInputs?.(context, inputs(3, "a"), inputs(3, rolls)), { repairs: ["n3"] });
+    await update();
+    assert.deepEqual(model.transfers, [["n1", "n2"]]);
+  });
 
-    model.made.set("stack-n2", "b");
-    model.ready.delete("n1");
-    await assert.rejects(ready.update(context, "stack-n2", {}, {}), /cannot restart n3: .*not ready: n1/);
+  test("leaves a member that is away alone, and asks the others about it", async () => {
+    const withAway = (count: number) => {
+      const nodes = (inputs(count)["nodes"] as object[]).map((node, index) => ({ ...node, away: index === 2 }));
+      return handler.update(context, "orders", inputs(count, "a"), inputs(count, "b", { nodes }));
+    };
+    model.ready.delete("n3");
+    await assert.rejects(withAway(3), /cannot restart n1: .*not ready: n3\nFix: /);
+    model = { ...model, voters: ids(5), made: new Map(ids(5).map((id) => [`stack-${id}`, "a"])) };
+    model.ready.add("n4").add("n5");
+    await withAway(5);
+    assert.deepEqual(model.transfers, [["n1", "n5"]]);
   });
 
   test("can be forced, and then names the risk", async (t) => {
     process.env["QUORUMKIT_FORCE_RESTART"] = "true";
     t.after(() => delete process.env["QUORUMKIT_FORCE_RESTART"]);
-    model.ready.delete("n2");
+    breakCurrentMember();
     await update();
-    assert.deepEqual(lines, [
+    assert.deepEqual(lines.slice(0, 1), [
       "warning: QUORUMKIT_FORCE_RESTART overrides this check: 1 of 3 members would be ready, but a quorum needs 2; not ready: n2",
     ]);
   });
 
   test("waits for a member that has just been started", async () => {
+    breakCurrentMember();
     let probes = 0;
-    const starting: LeaderApi = {
+    const starting: NodeApi = {
       ...api,
       ready: (node, signal) => {
         if (node.id === "n2") probes += 1;
@@ -206,7 +200,7 @@ describe("update", () => {
     };
     const patient = leaderLast({ ...deps, connect: () => starting, timeoutMs: 60_000 });
     await patient.update(context, "orders", inputs(3, "a"), inputs(3));
-    assert.deepEqual(model.transfers, [["n1", "n3"]]);
+    assert.deepEqual(model.transfers, [["n1", "n2"]]);
   });
 
   test("proceeds with a warning if no member is ready", async () => {
@@ -262,23 +256,21 @@ describe("preview", () => {
 
   test("lists the members to restart", async () => {
     const { notes, changes } = await diff(inputs(3, "a"), inputs(3));
-    assert.deepEqual(notes, [
-      "rolling update: restarts n1, n2, n3 one at a time; leadership moves to n3, which restarts last",
-    ]);
+    assert.deepEqual(notes, ["moves the leadership to n3", "rolling update: restarts n1, n2, n3 one at a time"]);
     assert.equal(changes.length, 1);
     assert.deepEqual(model.transfers, []);
   });
 
   test("announces that the rollout will be rejected", async () => {
-    model.ready.delete("n2");
+    breakCurrentMember();
     const { notes } = await diff(inputs(3, "a"), inputs(3));
-    assert.match(notes.join("\n"), /the update would currently be rejected: restarting a member is not safe/);
+    assert.match(notes.join("\n"), /the update would currently be rejected: cannot restart n1/);
   });
 
   test("detects the pending restarts of an interrupted update", async () => {
     const { changes, notes } = await diff(inputs(3), inputs(3));
     assert.deepEqual(changes, [{ path: "nodes", kind: "update", input: false }]);
-    assert.equal(notes.length, 1);
+    assert.equal(notes.length, 2);
   });
 
   test("reports no diff if nothing changed", async () => {
@@ -299,40 +291,4 @@ test("the join token is secret, and delete is a no-op", async () => {
   assert.deepEqual(handler.secrets, ["joinToken"]);
   await handler.delete(context, "orders", inputs(3));
   assert.deepEqual(model.transfers, []);
-});
-
-test("signs each transfer request individually, and reports a rejection with the node's message", async () => {
-  const token = "t".repeat(48);
-  const seen: { url: string; body: string; signature: string }[] = [];
-  let status = 200;
-  const server = createServer((request, response) => {
-    let body = "";
-    request.on("data", (chunk: Buffer) => (body += chunk.toString()));
-    request.on("end", () => {
-      seen.push({ url: request.url ?? "", body, signature: (request.headers.authorization ?? "").slice(7) });
-      response.writeHead(status, { "content-type": "application/json" }).end('{"detail":"n3 is a learner"}');
-    });
-  }).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  try {
-    const node = { id: "n1", address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, checksum: "" };
-    const real = leaderApi("orders", token);
-    await real.transfer(node, "n3", context.signal);
-    const [request] = seen;
-    assert.deepEqual([request?.url, request?.body], ["/api/v1/cluster/transfer-leadership", '{"target_node":"n3"}']);
-    const { payload } = await jwtVerify(request?.signature ?? "", Buffer.from(token), {
-      issuer: "n1",
-      audience: "orders",
-      typ: "quorumkit-request+jwt",
-      algorithms: ["HS256"],
-    });
-    assert.equal(payload["path"], "/api/v1/cluster/transfer-leadership");
-    status = 409;
-    await assert.rejects(
-      real.transfer(node, "n3", context.signal),
-      /^Error: n1 rejected the leadership transfer to n3: n3 is a learner$/,
-    );
-  } finally {
-    server.close();
-  }
 });

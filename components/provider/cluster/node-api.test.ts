@@ -6,7 +6,6 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { jwtVerify } from "jose";
 import { nodeApi, type ClusterNode } from "./node-api.ts";
-import { removeMembers } from "./remove-members.ts";
 
 const token = "t".repeat(48);
 const { signal } = new AbortController();
@@ -67,15 +66,22 @@ test("reports a rejection with the node's message", async () => {
   );
 });
 
-test("repeats the removal while the member's data is moving", async () => {
-  const codes = ["member-draining", "not-ready", "not-a-member"];
-  const response = { toJSON: () => ({ code: codes.shift() }) };
-  const requests = await withServer(409, response, (via) =>
-    removeMembers(nodeApi("orders", token), { via, ids: ["orders-3"] }, { signal, log: () => Promise.resolve() }),
-  );
+test("reports a drain as something to wait for", async () => {
+  const draining = { code: "member-draining", detail: "2 shards must move; repeat the request until it succeeds" };
+  await withServer(409, draining, async (node) => {
+    assert.equal(await nodeApi("orders", token).remove(node, "orders-3", signal), "2 shards must move");
+  });
+});
+
+test("transfers the leadership, and reports a rejection with the node's message", async () => {
+  const transfer = (node: ClusterNode) => nodeApi("orders", token).transfer(node, "orders-3", signal);
+  const [request] = await withServer(200, {}, transfer);
   assert.deepEqual(
-    requests.map(({ url }) => url.split("/").at(-1)),
-    ["remove-node", "members", "remove-node"],
+    [request?.url, request?.body],
+    ["/api/v1/cluster/transfer-leadership", '{"target_node":"orders-3"}'],
+  );
+  await withServer(409, { detail: "it is a learner" }, (node) =>
+    assert.rejects(transfer(node), /^Error: orders-1 rejected the leadership transfer to orders-3: it is a learner$/),
   );
 });
 

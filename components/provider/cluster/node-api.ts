@@ -54,19 +54,25 @@ export interface ClusterNode {
   checksum: string;
   /** Set if requests are sent from the node's host. */
   ssh?: SshAccess | undefined;
+  /** Where it listens until an update that changes its port or TLS has restarted it. */
+  formerAddress?: string | undefined;
+}
+
+export interface ListedMember {
+  id: string;
+  voter: boolean;
+  /** The member does not respond to the queried node. */
+  unreachable?: true;
+  lagging?: true;
+  redundancy?: Redundancy;
+  /** Undefined if the queried node does not know. */
+  addedByApi?: boolean;
 }
 
 export interface ClusterView {
   clusterId: string;
   leader: string | undefined;
-  members: {
-    id: string;
-    voter: boolean;
-    /** The member does not respond to the queried node. */
-    unreachable?: true;
-    lagging?: true;
-    redundancy?: Redundancy;
-  }[];
+  members: ListedMember[];
 }
 
 /** The requests that the provider sends to nodes. Tests replace it. */
@@ -77,16 +83,23 @@ export interface NodeApi {
   view: (node: ClusterNode, signal: AbortSignal) => Promise<ClusterView | string>;
   /** Removes a member via another member, or returns what its drain waits for. Throws if the removal is rejected. */
   remove: (via: ClusterNode, id: string, signal: AbortSignal) => Promise<string | undefined>;
+  /** Makes a member the leader. Throws if that is rejected. */
+  transfer: (via: ClusterNode, to: string, signal: AbortSignal) => Promise<void>;
 }
 
-/** A removal takes longer because it transfers leadership first. */
-const timeoutsMs = { question: 3_000, removal: 30_000 };
+const timeoutsMs = { question: 3_000, change: 30_000 };
 
 /** Connects to the nodes that share a join token. Nodes may still have `previousToken`. */
 export type ConnectNodes<Api> = (cluster: string, joinToken: string, previousToken?: string) => Api;
 
 export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken) => {
   const sendSigned = createSignedSender(cluster, joinToken, previousToken);
+  const post = async (via: ClusterNode, route: string, body: object, signal: AbortSignal) => {
+    const request = { method: "POST", path: `/api/v1/cluster/${route}`, body: JSON.stringify(body) } as const;
+    const response = await sendSigned({ ...via, limit: timeoutsMs.change }, request, signal);
+    const { code, detail = `status ${response.status}` } = parseProblem(response.body);
+    return { ok: response.status < 300, code, detail };
+  };
   return {
     ready: ({ address, ssh }, signal) =>
       ssh === undefined
@@ -103,17 +116,15 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
       }
     },
     remove: async (via, id, signal) => {
-      const request = {
-        method: "POST",
-        path: "/api/v1/cluster/remove-node",
-        body: JSON.stringify({ node_id: id }),
-      } as const;
-      const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
-      const { code, detail = `status ${status}` } = parseProblem(body);
+      const { ok, code, detail } = await post(via, "remove-node", { node_id: id }, signal);
       // A member that is already removed counts as success.
-      if (status < 300 || code === "not-a-member") return undefined;
+      if (ok || code === "not-a-member") return undefined;
       if (code === "member-draining") return detail.replace(/; repeat the request.*/, "");
       throw new Error(`${via.id} rejected the removal of ${id}: ${detail}`);
+    },
+    transfer: async (via, to, signal) => {
+      const { ok, detail } = await post(via, "transfer-leadership", { target_node: to }, signal);
+      if (!ok) throw new Error(`${via.id} rejected the leadership transfer to ${to}: ${detail}`);
     },
   };
 };
@@ -122,18 +133,21 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
 export function parseClusterView(body: unknown): ClusterView | undefined {
   const { data } = memberListSchema.safeParse(body);
   if (data === undefined) return undefined;
-  const members = data.members.flatMap(({ node_id: id, voter, status, lagging, redundancy }) => {
-    // A member that has not started yet may have no node id.
-    if (id === null) return [];
-    const unreachable = status === "unreachable";
-    return {
-      id,
-      voter,
-      ...(unreachable && { unreachable }),
-      ...(lagging && { lagging }),
-      ...(redundancy && { redundancy }),
-    };
-  });
+  const members = data.members.flatMap(
+    ({ node_id: id, voter, status, lagging, redundancy, added_by_api: addedByApi }) => {
+      // A member that has not started yet may have no node id.
+      if (id === null) return voter ? { id: "a member without a name", voter, unreachable: true as const } : [];
+      const unreachable = status === "unreachable";
+      return {
+        id,
+        voter,
+        ...(unreachable && { unreachable }),
+        ...(lagging && { lagging }),
+        ...(redundancy && { redundancy }),
+        ...(addedByApi !== undefined && { addedByApi }),
+      };
+    },
+  );
   return { clusterId: data.cluster_id, leader: data.leader ?? undefined, members };
 }
 

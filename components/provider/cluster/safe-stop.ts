@@ -1,46 +1,21 @@
-/** Applies the stop rule to what the provider knows of the members, and waits for members that are catching up. */
+/** Waits until the steps of a rollout are safe. */
 import { catchUpStallMilliseconds, measureCatchUp } from "@quorumkit/schema/internal/redundancy.ts";
-import type { MemberView, StopDecision, StopPolicy } from "@quorumkit/schema/internal/stop-rule.ts";
 import type { Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { isReady, isView, type MemberStatus } from "./formation.ts";
+import { explainUnready, waitsForData } from "../node/ready.ts";
+import { followMembers, isReady, type MemberStatus } from "./formation.ts";
+import { describeRefusal, describeRisk, findUnsafeStep, isStop, type Rollout } from "./rollout.ts";
 
 export interface WaitOptions extends Pick<Context, "log" | "signal"> {
-  /** How long to wait for members to be ready and for a new leader, in milliseconds. */
+  /** How long to wait for members that make no progress, in milliseconds. */
   timeoutMs: number;
-  /** Other members have already been restarted. */
-  isInProgress?: boolean;
 }
+
+/** How long an election can take with the default timeouts. */
+export const electionMs = 10_000;
 
 export const forceHint =
   "If this update is what repairs the members, run it with QUORUMKIT_FORCE_RESTART=true, which can interrupt the service.";
-
-/** Forcing is not an option of the spec, because it must not outlast the one update that needs it. */
-export function getRestartPolicy(voters: number): StopPolicy {
-  if (process.env["QUORUMKIT_FORCE_RESTART"] === "true") return "forced";
-  return voters === 1 ? "unavoidable" : "planned";
-}
-
-/** Lists the probed nodes, then the members that only they know. A node's own response is newer than another node's view. */
-export function toMemberViews(statuses: readonly MemberStatus[]): MemberView[] {
-  const listed = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
-  const ids = new Set([...statuses.map(({ node }) => node.id), ...listed.map(({ id }) => id)]);
-  return [...ids].map((id) => {
-    const status = statuses.find(({ node }) => node.id === id);
-    const seen = listed.filter((member) => member.id === id);
-    const ready = status === undefined ? !seen.some(({ unreachable }) => unreachable) : isReady(status);
-    const own = status?.response?.redundancy;
-    return {
-      id,
-      voter: listed.length === 0 || seen.some(({ voter }) => voter),
-      state: ready ? "ready" : "unready",
-      reachable: seen.some(({ unreachable }) => unreachable !== true),
-      lagging: seen.some(({ lagging }) => lagging),
-      // The readiness probe omits the reason.
-      redundancy: own === undefined ? seen[0]?.redundancy : { ...own, reason: seen[0]?.redundancy?.reason },
-    };
-  });
-}
 
 const reportMilliseconds = 10_000;
 
@@ -55,43 +30,63 @@ export function createWaitLogger(log: Context["log"]): (reason: string) => Promi
 }
 
 /**
- * Polls until the restart is allowed. Members get `timeoutMs` to be ready, and then any time to catch up while they progress.
- * @throws if the restart is still not allowed
+ * Polls until the selected steps are allowed, and returns the rollout with only those. Members get `timeoutMs` to be ready,
+ * and then any time to catch up while they progress.
+ * @throws if a step is still not allowed
  */
-export async function requireSafeRestart<Check extends { decision: StopDecision; members: readonly MemberView[] }>(
-  ids: readonly string[],
-  check: () => Promise<Check>,
-  { timeoutMs, isInProgress = false, log, signal }: WaitOptions,
-): Promise<Check> {
-  let { seen } = await poll(check, ({ decision }) => decision.allowed || decision.catchingUp, timeoutMs, signal);
-  if (!seen.decision.allowed && seen.decision.catchingUp) {
-    const logWait = createWaitLogger(log);
-    const checkAndLog = async (): Promise<Check> => {
-      const result = await check();
-      if (!result.decision.allowed) await logWait(result.decision.reason);
-      return result;
-    };
-    const progressOf = ({ members }: Check): Record<string, number> => measureCatchUp(members);
-    ({ seen } = await poll(
-      checkAndLog,
-      ({ decision }) => decision.allowed,
-      catchUpStallMilliseconds,
-      signal,
-      progressOf,
-    ));
+export async function requireSafeSteps(
+  observe: () => Promise<Rollout>,
+  select: (steps: Rollout["steps"]) => Rollout["steps"],
+  { timeoutMs, log, signal }: WaitOptions,
+): Promise<Rollout> {
+  const logWait = createWaitLogger(log);
+  const isSettled = ({ steps, statuses }: Rollout) => select(steps).length === 0 || !mayBeElecting(statuses);
+  const check = async () => {
+    // During an election no member is ready, which must not be mistaken for a cluster that has nothing to lose.
+    const { seen } = await poll(observe, isSettled, Math.min(timeoutMs, electionMs), signal);
+    const steps = select(seen.steps);
+    const unsafe = findUnsafeStep(steps);
+    const refusal = unsafe?.decision.allowed === false ? unsafe.decision : undefined;
+    if (refusal !== undefined) await logWait(refusal.reason);
+    return { rollout: { ...seen, steps }, unsafe, refusal };
+  };
+  type Check = Awaited<ReturnType<typeof check>>;
+  const measure = followMembers(() => undefined);
+  const wait = async (isDone: (seen: Check) => boolean, limit: number): Promise<Check> => {
+    const progressOf = ({ rollout }: Check) => ({ ...measure(rollout.statuses), ...measureCatchUp(rollout.members) });
+    return (await poll(check, isDone, limit, signal, progressOf)).seen;
+  };
+  const first = await wait(({ refusal }) => refusal?.catchingUp !== false, timeoutMs);
+  const { rollout, unsafe, refusal } = first.refusal?.catchingUp
+    ? await wait((seen) => seen.refusal === undefined, catchUpStallMilliseconds)
+    : first;
+  if (unsafe === undefined) return rollout;
+  if (refusal === undefined) {
+    await log("warning", describeRisk(unsafe));
+    return rollout;
   }
-  const { decision } = seen;
-  if (decision.allowed) {
-    if (decision.risk !== undefined) await log("warning", describeForcedRestart(decision.risk));
-    return seen;
-  }
-  const fix = decision.catchingUp
+  const fix = refusal.catchingUp
     ? `there was no progress for ${catchUpStallMilliseconds / 1_000} s, so check GET /api/v1/cluster/health and the members' logs.`
-    : "revert the changed options and run pulumi up to start the members that are down, then apply the change again.";
-  const outcome = isInProgress ? "The rolling update stops here" : "Nothing was changed";
-  throw new Error(`cannot restart ${ids.join(", ")}: ${decision.reason}. ${outcome}. Fix: ${fix} ${forceHint}`);
+    : "bring back or replace the members that are not ready, and run pulumi up again. quorumkit recover says how, also if the quorum is lost.";
+  const causes = rollout.statuses.flatMap(({ node, response }) => {
+    if (response === undefined) return `${node.id} does not respond`;
+    const cause = explainUnready(response, node.id, node.address);
+    return cause === undefined ? [] : `${node.id}: ${cause}`;
+  });
+  throw new Error(
+    [describeRefusal(unsafe), ...causes, `Fix: ${fix}${isStop(unsafe) ? ` ${forceHint}` : ""}`].join("\n"),
+  );
 }
 
-export function describeForcedRestart(risk: string): string {
-  return `QUORUMKIT_FORCE_RESTART overrides this check: ${risk}`;
+function mayBeElecting(statuses: readonly MemberStatus[]): boolean {
+  return (
+    !statuses.some(isReady) &&
+    statuses.some(({ response }) => response !== undefined && !response.waitingForMembers && !waitsForData(response))
+  );
+}
+
+/** Logs why members are stopped without a check. */
+export async function warnIfNoneReady({ statuses, steps }: Rollout, { log }: Pick<Context, "log">): Promise<void> {
+  if (statuses.length < 2 || statuses.some(isReady) || !steps.some(isStop)) return;
+  await log("warning", "no member is ready, so the update restarts them without waiting for a leader");
 }

@@ -72,6 +72,10 @@ export async function startContainer(ref: ContainerRef): Promise<void> {
   await runDockerOrThrow(ref, ["start", ref.container]);
 }
 
+export async function restartContainer(ref: ContainerRef): Promise<void> {
+  await runDockerOrThrow(ref, ["restart", ref.container]);
+}
+
 export async function containerLogs(ref: ContainerRef, lines: number): Promise<string> {
   const { stdout, stderr } = await runDocker(ref.dockerHost, ["logs", "--tail", String(lines), ref.container]);
   return [stdout, stderr]

@@ -124,7 +124,7 @@ test("rejects file names that are reserved or not plain", async () => {
 test("delete removes everything, and file contents are secret", async () => {
   await nodeConfigFile.delete(context, path, await create());
   assert.deepEqual(await readdir(directory()), []);
-  assert.deepEqual(nodeConfigFile.secrets, ["secretConfig", "files"]);
+  assert.deepEqual(nodeConfigFile.secrets, ["secretConfig", "files", "rolls"]);
 });
 
 test("deletes the files of an earlier release even if their update failed", async () => {

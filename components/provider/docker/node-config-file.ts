@@ -7,13 +7,18 @@ import { backupPasswordFile } from "../../plan/backups.ts";
 import { configDirectory } from "../../resources/containers.ts";
 import { admissionFile, nodeConfigFileInputs } from "../../resources/host/inputs/nodes.ts";
 import { migrationHint } from "../cluster/cluster-rename.ts";
-import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
+import { inspectNode } from "../cluster/drivers.ts";
+import { listCurrentNodes } from "../cluster/recorded-nodes.ts";
+import { requireSafeRestart } from "../cluster/safe-restart.ts";
+import { electionMs } from "../cluster/safe-stop.ts";
+import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
 import { readInputs } from "../core/inputs.ts";
 import { ensureClaim } from "../core/ownership.ts";
 import { checkNode, getComparableConfig, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import {
   compareFiles,
+  createAdmission,
   formatConfigFile,
   parseConfig,
   toConfigParts,
@@ -21,11 +26,11 @@ import {
 } from "../node/config-file.ts";
 import { describeChange } from "../node/reconcile-plan.ts";
 import { completeOnChange, listChangesWithEffects } from "../node/on-change.ts";
-import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
+import { fetchReadiness, isRemoved, reloadAndWait } from "../node/ready.ts";
 import { createHandler, type ResourceDefinition } from "../core/create-handler.ts";
 import type { Engine } from "./engine.ts";
 import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
-import { containerState, reloadContainer } from "./docker-cli.ts";
+import { containerState, reloadContainer, restartContainer } from "./docker-cli.ts";
 import { getOwnerDirectory, writeMountedFile } from "./mounted-files.ts";
 import {
   createDirectory,
@@ -87,7 +92,7 @@ async function hasSameSecrets(directory: string, files: Readonly<Record<string, 
 
 const definition: ResourceDefinition<Inputs> = {
   replacing: ["path"],
-  secrets: ["secretConfig", "files"],
+  secrets: ["secretConfig", "files", "rolls"],
   outputs: ["configChecksum", "ownerToken"],
   getId: ({ path }) => path,
   check: (_context, olds, news) => checkNode({ shape: nodeConfigFileInputs, identity: "path" }, olds, news),
@@ -119,12 +124,12 @@ const definition: ResourceDefinition<Inputs> = {
       notes.push("the config file was changed or deleted: it will be rewritten");
     }
     const rest = await diffCopiesAndOwner(urn, managed, old, effect);
-    return { changes, notes: [...notes, ...rest.notes], drift: differing.length > 0 ? "files" : rest.drift };
+    const drift = differing.length > 0 ? "files" : (rest.drift ?? (await findContainerDrift(inputs)));
+    return { changes, notes: [...notes, ...rest.notes], drift };
   },
 
   async create({ urn }, inputs) {
-    const admission = `${JSON.stringify({ admitted_at: new Date().toISOString() })}\n`;
-    const files = { [admissionFile]: admission, ...inputs.files };
+    const files = { ...createAdmission(), ...inputs.files };
     const ownerToken = await createDirectory(urn, toManagedDirectory({ ...inputs, files }));
     await writeConfig(inputs, formatConfigFile(getNodeConfig(inputs)));
     return toState(inputs, ownerToken);
@@ -138,7 +143,9 @@ const definition: ResourceDefinition<Inputs> = {
     return { inputs, state: toState(inputs, old["ownerToken"]) };
   },
 
-  async update({ urn, signal }, inputs, old) {
+  async update(context, inputs, old) {
+    const { urn, signal } = context;
+    await prepareContainer(inputs, old, context);
     await writeAndReload(inputs, old, signal);
     return toState(inputs, await ensureClaim(getOwnerDirectory(dirname(inputs.path)), urn, old["ownerToken"]));
   },
@@ -146,6 +153,33 @@ const definition: ResourceDefinition<Inputs> = {
   delete: (_context, id, old) =>
     deleteDirectory(dirname(id), [basename(id), admissionFile, ...getRecordedFileNames(old)], old),
 };
+
+/** Whether the node's turn in a rollout must run although its files are current, as after an interrupted update. */
+async function findContainerDrift(inputs: Inputs): Promise<"rolls" | undefined> {
+  if (inputs.rolls === undefined) return undefined;
+  const [running, response] = await Promise.all([inspectNode(inputs), fetchReadiness(inputs.address, 2_000)]);
+  return running !== undefined && (running.rolls !== inputs.rolls || isRemoved(response)) ? "rolls" : undefined;
+}
+
+/** Docker's provider replaces the container right after this resource, so this is the place to hold it back. */
+async function prepareContainer(inputs: Inputs, old: Properties, context: Context): Promise<void> {
+  const running = inputs.rolls === undefined ? undefined : await inspectNode(inputs);
+  if (running === undefined) return;
+  const wanted = getNodeConfig(inputs);
+  const { nodes } = listCurrentNodes(
+    inputs.members ?? [],
+    nodeConfigFileInputs.shape.members.parse(old["members"]) ?? [],
+  );
+  const response = await fetchReadiness(typeof old["address"] === "string" ? old["address"] : inputs.address, 5_000);
+  if (isRemoved(response)) {
+    for (const [name, text] of Object.entries(createAdmission()))
+      await writeMountedFile(toManagedDirectory(inputs), name, text);
+    await restartContainer(inputs);
+  } else if (running.rolls !== inputs.rolls) {
+    const restart = { wanted, running: getRecordedConfig(old), inputs, old, nodes, wasReady: response?.ready === true };
+    await requireSafeRestart(restart, { ...context, timeoutMs: 6 * electionMs });
+  }
+}
 
 async function writeAndReload(inputs: Inputs, old: Properties, signal: AbortSignal): Promise<void> {
   const desired = getNodeConfig(inputs);

@@ -51,8 +51,8 @@ export class StallDetector {
 type Inputs = z.output<typeof nodeReadyInputs>;
 
 export const nodeReady = createReadinessHandler(nodeReadyInputs, {
-  // The addresses of the other members do not affect a node that is ready.
-  isCompared: (name) => name !== "members",
+  // These do not affect a node that is ready.
+  isCompared: (name) => name !== "members" && name !== "mayWait",
   create: waitUntilReady,
 
   async update(context, inputs) {
@@ -85,11 +85,11 @@ async function waitUntilReady({ log, signal }: Context, inputs: Inputs): Promise
   const { done, seen: response } = await poll(
     async () => {
       const own = await fetchReadiness(inputs.address, 2_000, signal);
-      const mayWait = runsConfig(own, inputs.nodeId, inputs.configChecksum) && own.waitingForMembers;
+      const isWaiting = runsConfig(own, inputs.nodeId, inputs.configChecksum) && own.waitingForMembers;
       // The node may be waiting for the work of another member.
       const addresses = own?.ready === false ? inputs.members : [];
       others = await Promise.all(addresses.map((address) => fetchReadiness(address, 3_000, signal)));
-      isStalled = stallDetector.isStalled(mayWait ? others : undefined);
+      isStalled = (isWaiting && inputs.mayWait) || stallDetector.isStalled(isWaiting ? others : undefined);
       return own;
     },
     (current) => isStalled || isReadyAsPlanned(inputs, current),

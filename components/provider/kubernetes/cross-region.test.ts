@@ -42,7 +42,8 @@ const api: NodeApi = {
     }));
     return Promise.resolve({ clusterId: "c1", leader: own, members });
   },
-  remove: () => Promise.reject(new Error("nobody is removed here")),
+  remove: () => assert.fail("no member is removed"),
+  transfer: () => assert.fail("the leadership does not move"),
 };
 const withNodes: WithNodes = (_kubernetes, _namespace, members, work) =>
   work(members.map(({ id, checksum }) => ({ id, address: "http://127.0.0.1:4711", checksum })));
@@ -109,7 +110,7 @@ test("neither starts nor continues a rollout if the other regions lack a quorum 
   pod({ revision: "r0", rolls: "old" });
   unreachableIds = ["orders-eu-1"];
   const reason =
-    /restarting orders-west-1 is not safe: 1 of 3 members would be ready, but a quorum needs 2; not ready: orders-eu-1/;
+    /cannot restart orders-west-1: 1 of 3 members would be ready, but a quorum needs 2; not ready: orders-eu-1/;
   await assert.rejects(before.create(context, { ...inputs, patience: "10ms" }), reason);
   await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), reason);
   assert.deepEqual(kubernetes.removed, []);
@@ -118,7 +119,10 @@ test("neither starts nor continues a rollout if the other regions lack a quorum 
 test("does not restart a serving member if it cannot be asked about the other regions", async (t) => {
   pod({ revision: "r0", rolls: "old" });
   t.mock.method(api, "ready", () => Promise.resolve(undefined));
-  await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), /orders-east-1 \(unknown/);
+  await assert.rejects(
+    ready.create(context, { ...inputs, readyTimeout: "100ms" }),
+    /not ready: orders-east-1, orders-eu-1/,
+  );
   assert.deepEqual(kubernetes.removed, []);
 });
 

@@ -1,9 +1,7 @@
 /** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. */
-import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
 import * as z from "zod";
 import { remoteMemberSchema } from "../../resources/host/inputs/kubernetes.ts";
-import { isReady, isView, type MemberStatus } from "../cluster/formation.ts";
-import { getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
+import type { MemberStatus } from "../cluster/formation.ts";
 
 export type RemoteMembers = z.output<typeof remoteMemberSchema>[];
 
@@ -28,20 +26,4 @@ export function describeWaiting(status: MemberStatus, remoteMembers: RemoteMembe
   );
   const details = reasons.map((reason) => reason.replace(/^waits for /, "")).join("; ");
   return `${node.id} is waiting for ${endpoints.join(" and ")}, and continues automatically once they respond: ${details}`;
-}
-
-/**
- * Explains why the quorum needs this member now. Returns undefined if it does not, or if the member is not part of a quorum.
- * @param repaired IDs of members that are brought back before it stops
- */
-export function findQuorumBlocker(status: MemberStatus, repaired: readonly string[] = []): string | undefined {
-  const { node, view } = status;
-  if (!isReady(status) || isWaitingForMembers(status)) return undefined;
-  if (!isView(view)) return `${node.id} did not report the voting members: ${view ?? "it was not queried"}`;
-  const members = toMemberViews([status]).map((each) =>
-    repaired.includes(each.id) ? { ...each, state: "ready" as const } : each,
-  );
-  const decision = decideStop(members, [node.id], getRestartPolicy(members.length));
-  // The rollout itself waits for members that are catching up.
-  return decision.allowed || decision.catchingUp ? undefined : `restarting ${node.id} is not safe: ${decision.reason}`;
 }

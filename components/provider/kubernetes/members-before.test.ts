@@ -33,8 +33,9 @@ const api: NodeApi = {
     Promise.resolve({
       clusterId: "c1",
       leader: model.leader,
-      members: model.voters.map((id) => ({ id, voter: true })),
+      members: model.voters.map((id) => ({ id, voter: true, ...(!model.ready.has(id) && { unreachable: true }) })),
     }),
+  transfer: () => assert.fail("the leadership does not move"),
   remove: (through, id) => {
     actions.push(`${through.id} removes ${id}`);
     model.voters = model.voters.filter((voter) => voter !== id);
@@ -128,10 +129,7 @@ describe("a rollout", () => {
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-1");
     model.ready.delete("orders-1");
     const update = handler.update(context, "id", await recorded(3), inputs(3, "b"));
-    await assert.rejects(
-      update,
-      /cannot restart orders-2, orders-3: .*not ready: orders-1\. Nothing was changed\. Fix: /,
-    );
+    await assert.rejects(update, /cannot restart orders-2: .*not ready: orders-1\n/);
     assert.deepEqual(actions, []);
   });
 
@@ -141,7 +139,7 @@ describe("a rollout", () => {
     await handler.update(context, "id", await recorded(3, "b"), inputs(3, "b"));
     assert.deepEqual(await handler.diff(context, "id", await recorded(3, "b"), inputs(3, "b")), {
       changes: [{ path: "rolls", kind: "update", input: false }],
-      notes: ["rolling update: restarts orders-2, orders-1 one at a time while an unchanged member is the leader"],
+      notes: ["rolling update: restarts orders-2, orders-1 one at a time"],
     });
   });
 
@@ -156,6 +154,7 @@ describe("a rollout", () => {
   test("counts a member whose pod is gone, but not a node that has yet to join", async () => {
     await handler.update(context, "id", await recorded(3), inputs(5, "b"));
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-2");
+    model.ready.delete("orders-2");
     await assert.rejects(handler.update(context, "id", await recorded(3), inputs(3, "b")), /not ready: orders-2/);
   });
 
@@ -182,7 +181,7 @@ describe("scaling down", () => {
     model.ready = new Set(["orders-1", "orders-4", "orders-5"]);
     await assert.rejects(
       handler.update(context, "id", await recorded(5), inputs(3)),
-      /cannot remove .*: .*Nothing was removed/,
+      /cannot remove orders-5: removing orders-5 would lose the quorum/,
     );
     createPods(5);
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-1");
@@ -214,7 +213,7 @@ describe("scaling up", () => {
     const old = await recorded(3);
     assert.deepEqual(await handler.diff(context, "id", old, inputs(3)), {
       changes: [{ path: "admissions", kind: "update", input: false }],
-      notes: ["readmits orders-3, which is currently not a member"],
+      notes: ["adds member orders-3"],
     });
     const state = await handler.update(context, "id", old, inputs(3));
     assert.deepEqual(Object.keys(state["admissions"] as object), ["orders-3"]);
@@ -226,10 +225,12 @@ describe("preview", () => {
 
   test("lists the members to restart, in order", async () => {
     assert.deepEqual(await notes(await recorded(3), inputs(3, "b")), [
-      "rolling update: restarts orders-2, orders-1, orders-3 one at a time; leadership moves to orders-3, which restarts last",
+      "rolling update: restarts orders-2, orders-1, orders-3 one at a time",
     ]);
     assert.deepEqual(await notes(await recorded(3), inputs(5, "b")), [
-      "rolling update: restarts orders-2, orders-1, orders-3 one at a time; leadership moves to orders-3, which restarts last",
+      "adds member orders-4",
+      "adds member orders-5",
+      "rolling update: restarts orders-2, orders-1, orders-3 one at a time",
     ]);
     assert.deepEqual(actions, []);
   });
@@ -239,7 +240,10 @@ describe("preview", () => {
     assert.deepEqual(await notes(await recorded(5), inputs(3)), ["removes member orders-5", "removes member orders-4"]);
     model.ready = new Set(["orders-5"]);
     const actualNotes = await notes(await recorded(5), inputs(3));
-    assert.match(actualNotes.join(), /^the update would currently be rejected: none of the remaining members/);
+    assert.match(
+      actualNotes.join(),
+      /the update would currently be rejected: cannot remove orders-4: the cluster has no quorum/,
+    );
   });
 
   test("detects the pending restarts of an interrupted update", async () => {

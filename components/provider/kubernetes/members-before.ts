@@ -5,22 +5,19 @@
 import { parseDuration } from "@quorumkit/schema";
 import * as z from "zod";
 import { kubernetesMembersBeforeInputs } from "../../resources/host/inputs/kubernetes.ts";
-import { probeMembers, type MemberStatus } from "../cluster/formation.ts";
-import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "../cluster/node-api.ts";
-import type { Context, Handler, Properties } from "../core/handler.ts";
+import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
+import { probeMembers } from "../cluster/formation.ts";
+import { type ConnectNodes, type NodeApi, getRecordedToken } from "../cluster/node-api.ts";
+import { removeMembers } from "../cluster/remove-members.ts";
+import { describeSteps, describeSurplus, evaluateRollout, isStop, type Rollout } from "../cluster/rollout.ts";
+import { requireSafeSteps, warnIfNoneReady } from "../cluster/safe-stop.ts";
+import { type Context, type Handler, type Properties, rejectionNotePrefix } from "../core/handler.ts";
 import { unknownValue } from "../core/values.ts";
 import { completeOnChange, listChangesWithEffects } from "../node/on-change.ts";
 import { checkInputs, readInputs } from "../core/inputs.ts";
 import { createHandler } from "../core/create-handler.ts";
 import type { ConnectKubernetes } from "./connection.ts";
 import { rejectImmutableChanges } from "./immutable-inputs.ts";
-import {
-  describeMemberChanges,
-  listNonMembers,
-  type MemberChanges,
-  planMemberChanges,
-  prepareMemberChanges,
-} from "./member-changes.ts";
 import { type WithNodes, getRecordedNodes } from "./members.ts";
 import { readPod } from "./objects.ts";
 import { deleteOldFiles, waitForStatefulSetDeletion } from "./old-files.ts";
@@ -37,33 +34,68 @@ interface MembersBeforeDeps {
   now: () => number;
 }
 
-type StatusQuery = (api: NodeApi, nodes: ClusterNode[], plan: MemberChanges) => Promise<readonly MemberStatus[]>;
+const allowed = { allowed: true } as const;
+
+interface RunningMembers {
+  api: NodeApi;
+  observe: () => Promise<Rollout>;
+  /** Some pods are already replaced. In that case members-ready.ts reports what blocks the others. */
+  isRolloutStarted: boolean;
+  /** The nodes that have a pod but are not members, because a removal was abandoned. */
+  listNonMembers: (rollout: Rollout) => string[];
+}
 
 export function membersBefore({ connect, withNodes, api: createApi, now }: MembersBeforeDeps): Handler {
-  /** Plans the changes from the live pods, and gets the statuses from `query`. There are none if no member has a pod. */
-  const queryMembers = async (inputs: Inputs, old: Properties, signal: AbortSignal, query: StatusQuery) => {
+  /** Uses the live pods, not the recorded state: an update may have been interrupted. Skips `work` if no member has a pod. */
+  const withMembers = async <Result>(
+    inputs: Inputs,
+    old: Properties,
+    signal: AbortSignal,
+    work: (members: RunningMembers) => Promise<Result>,
+  ): Promise<Result | undefined> => {
     const { connection, namespace, cluster, joinToken } = inputs;
     const kubernetes = await connect(connection);
     const leaving = getRecordedNodes(old).filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
     const all = [...inputs.nodes, ...leaving].map((node) => ({ ...node, checksum: "" }));
     const found = await Promise.all(all.map(({ id }) => readPod(kubernetes, namespace, id, signal)));
-    const pods = found.filter((pod) => pod !== undefined);
-    const toRemove = leaving.map(({ id }) => id);
-    const plan = planMemberChanges(pods, toRemove, inputs.rolls, inputs.elsewhere !== undefined);
-    if (pods.length === 0) return { plan, statuses: [] };
-
-    const members = all.filter(({ id }) => plan.withPod.includes(id) || toRemove.includes(id));
+    const pods = found.flatMap((pod) => pod?.metadata ?? []);
+    if (pods.length === 0) return undefined;
+    const goals = {
+      restart: pods
+        .filter(({ annotations }) => annotations[rolloutAnnotation] !== inputs.rolls)
+        .map(({ name }) => name),
+      leaving: leaving.map(({ id }) => id),
+      elsewhere: (inputs.elsewhere ?? []).map(({ id }) => id),
+      isStatefulSet: true,
+    };
     // The members may still use the previous join token.
     const api = createApi(cluster, joinToken, getRecordedToken(old));
-    return { plan, statuses: await withNodes(kubernetes, namespace, members, (nodes) => query(api, nodes, plan)) };
+    return withNodes(kubernetes, namespace, all, (nodes) =>
+      work({
+        api,
+        observe: async () => evaluateRollout(await probeMembers(api, nodes, signal), goals),
+        isRolloutStarted: goals.restart.length < pods.length,
+        listNonMembers: ({ members }) =>
+          members
+            .filter(({ id, isMember, goal }) => !isMember && goal !== "remove" && pods.some(({ name }) => name === id))
+            .map(({ id }) => id),
+      }),
+    );
   };
 
   /** Returns the new state. */
   const prepare = async ({ log, signal }: Context, inputs: Inputs, old: Properties): Promise<Properties> => {
     const options = { log, signal, timeoutMs: parseDuration(inputs.patience) };
-    const query: StatusQuery = (api, nodes, plan) => prepareMemberChanges(api, nodes, plan, options);
-    const { plan, statuses } = await queryMembers(inputs, old, signal, query);
-    const admitted = [...listAddedNodes(old, inputs), ...listNonMembers(statuses, plan)];
+    const readmitted = await withMembers(inputs, old, signal, async (members) => {
+      const { api, observe, isRolloutStarted, listNonMembers } = members;
+      const select = (steps: Rollout["steps"]) =>
+        steps.filter((step) => step.action === "remove" || (isStop(step) && !isRolloutStarted));
+      const rollout = await requireSafeSteps(observe, select, options);
+      await warnIfNoneReady(rollout, options);
+      if (rollout.steps[0]?.action === "remove") await removeMembers(api, observe, options);
+      return listNonMembers(rollout);
+    });
+    const admitted = [...listAddedNodes(old, inputs), ...(readmitted ?? [])];
     return { ...inputs, admissions: computeAdmissions(inputs, old, admitted, new Date(now()).toISOString()) };
   };
 
@@ -97,14 +129,17 @@ export function membersBefore({ connect, withNodes, api: createApi, now }: Membe
     async diffLive({ signal }, request) {
       const { inputs, old } = request;
       const changes = listChangesWithEffects(request);
-      const { plan, statuses } = await queryMembers(inputs, old, signal, (api, nodes, { isCrossRegion }) =>
-        probeMembers(api, nodes, signal, isCrossRegion || nodes.length > 1),
-      );
-      if (plan.withPod.length === 0) return { changes };
-      const readmitted = listNonMembers(statuses, plan).filter((id) => !listAddedNodes(old, inputs).includes(id));
-      const drift = plan.toRestart.length > 0 ? "rolls" : readmitted.length > 0 ? "admissions" : undefined;
-      const notes = readmitted.map((id) => `readmits ${id}, which is currently not a member`);
-      return { changes, notes: [...describeMemberChanges(statuses, plan), ...notes], drift };
+      const planned = await withMembers(inputs, old, signal, async ({ observe, isRolloutStarted, listNonMembers }) => {
+        const rollout = await observe();
+        const steps = rollout.steps.map((step) =>
+          isRolloutStarted && isStop(step) ? { ...step, decision: allowed } : step,
+        );
+        const notes = describeSteps(rollout, steps);
+        if (rollout.surplus.length > 0) notes.push(`${rejectionNotePrefix}${describeSurplus(rollout)}`);
+        if (steps.some(isStop)) return { notes, drift: "rolls" };
+        return { notes, drift: listNonMembers(rollout).length > 0 ? "admissions" : undefined };
+      });
+      return { changes, ...planned };
     },
 
     predictOutputs(old, news) {

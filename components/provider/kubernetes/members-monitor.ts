@@ -1,29 +1,21 @@
 /** Monitors the members of a cluster on Kubernetes while they converge to the planned state. */
-import { describeBacklog, hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
-import { decideStop } from "@quorumkit/schema/internal/stop-rule.ts";
+import { hasAllCopies } from "@quorumkit/schema/internal/redundancy.ts";
 import { restoreFailure } from "@quorumkit/schema";
 import { quorumSize } from "../../plan/clustered.ts";
 import {
   listBacklogs,
   listFailedRestores,
   isReady,
-  isStandalone,
-  isView,
-  findAgreedLeader,
+  getClusterId,
   probeMembers,
   listUnmetConditions,
   type MemberStatus,
 } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
-import { forceHint, getRestartPolicy, toMemberViews } from "../cluster/safe-stop.ts";
+import { describeRefusal, type Rollout } from "../cluster/rollout.ts";
+import { forceHint } from "../cluster/safe-stop.ts";
 import { waitsForData } from "../node/ready.ts";
-import {
-  describeWaiting,
-  type RemoteMembers,
-  findQuorumBlocker,
-  isWaitingForMembers,
-  listAwaitedMembers,
-} from "./cross-region.ts";
+import { describeWaiting, type RemoteMembers, isWaitingForMembers } from "./cross-region.ts";
 import type { KubernetesClient } from "./connection.ts";
 import {
   corePath,
@@ -35,7 +27,6 @@ import {
   readLatestWarning,
   readNotReadySince,
   type Pod,
-  type StatefulSet,
 } from "./objects.ts";
 import {
   extractErrorLines,
@@ -45,9 +36,8 @@ import {
   isNodeRunning,
   diagnosePod,
   type PodProblem,
-  type DesiredPod,
 } from "./pod-diagnosis.ts";
-import { selectPodsToReplace } from "./replacement-order.ts";
+import { selectPodsToReplace } from "./next-pods.ts";
 
 interface MonitorOptions {
   kubernetes: KubernetesClient;
@@ -77,7 +67,7 @@ export interface MonitorTimings {
 }
 
 export interface MembersReport {
-  statuses: readonly MemberStatus[];
+  rollout: Rollout;
   /** The cluster ID, empty for a single node; undefined while any condition is unmet. */
   clusterId: string | undefined;
   /** One line per unmet condition, most serious first. */
@@ -132,7 +122,7 @@ export class MembersMonitor {
     const { metadata, status } = set;
     const [pods, statuses] = await Promise.all([
       Promise.all(nodes.map(({ id }) => readPod(kubernetes, namespace, id, signal))),
-      probeMembers(api, nodes, signal, nodes.length > 1 || remoteMembers !== undefined),
+      probeMembers(api, nodes, signal),
     ]);
     const desired = { revision: status.updateRevision, rolls: rolloutChecksum };
     const withOldPassword = statuses.filter(
@@ -169,96 +159,46 @@ export class MembersMonitor {
     const podsHealthy = lines.length === 0;
     const unmetConditions = podsHealthy ? listUnmetConditions(statuses) : listBacklogs(statuses.filter(isReady));
     unmetConditions.push(...withOldPassword.map(({ node }) => `${node.id} has not loaded the new backup password yet`));
-    const view = statuses[0]?.view;
     const current = status.observedGeneration >= metadata.generation;
     const running = current && pods.every((pod) => pod !== undefined && isUpToDate(pod, desired) && isNodeRunning(pod));
     const waiting =
       remoteMembers !== undefined && running && statuses.every(isWaitingForMembers)
         ? statuses.map((memberStatus) => describeWaiting(memberStatus, remoteMembers))
         : [];
-    const next = this.#findReplaceablePods(set, pods, statuses, desired);
-    const quorumBlockers = next.flatMap((pod) => this.#findStopBlocker(pod, statuses, pods) ?? []);
+    // With any other strategy, Kubernetes replaces the pods.
+    const replaceable = current && set.spec.updateStrategy.type === "OnDelete" ? pods : [];
+    const outdated = replaceable
+      .filter((pod) => pod !== undefined)
+      .filter((pod) => pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired));
+    const memberPods = statuses.map((each, index) => ({
+      status: each,
+      isOutdated: outdated.some((pod) => pod === pods[index]),
+      isServing: this.#isServing(each, pods[index]),
+      isRunning: pods[index] !== undefined && isNodeRunning(pods[index]),
+      isFailing: Date.now() - (this.#histories.get(each.node.id)?.lastReady ?? 0) >= this.#options.timings.failingMs,
+    }));
+    const copying = statuses.filter((each, index) => isCopying(each, pods[index])).length;
+    const next = selectPodsToReplace(
+      memberPods,
+      status.availableReplicas + copying >= set.spec.replicas,
+      remoteMembers,
+    );
+    const blockers = next.blocked === undefined ? [] : [`${describeRefusal(next.blocked)}\n${forceHint}`];
     const isHealthy = podsHealthy && unmetConditions.length === 0 && waiting.length === 0;
     return {
-      statuses,
-      clusterId: isHealthy ? (isView(view) ? view.clusterId : "") : undefined,
-      lines: waiting.length > 0 ? waiting : [...quorumBlockers, ...lines, ...unmetConditions.map(stripForwardAddress)],
+      rollout: next.rollout,
+      clusterId: isHealthy ? getClusterId(statuses, remoteMembers !== undefined) : undefined,
+      lines: waiting.length > 0 ? waiting : [...blockers, ...lines, ...unmetConditions.map(stripForwardAddress)],
       waiting,
       unrecoverable: parts.filter(({ unrecoverable }) => unrecoverable).map(line),
       serving: pods.flatMap((pod) =>
         pod !== undefined && isPodReady(pod) && !isUpToDate(pod, desired) ? [pod.metadata.name] : [],
       ),
-      outdated: quorumBlockers.length > 0 ? [] : next,
+      outdated: outdated.filter(({ metadata }) => next.ids.includes(metadata.name)),
       done: pods.filter((pod) => pod !== undefined && isPodReady(pod) && isUpToDate(pod, desired)).length,
       // A cross-region quorum tolerates the loss of an entire region.
       colocations: remoteMembers === undefined ? findQuorumColocations(pods) : [],
     };
-  }
-
-  /** Says why a serving pod must not stop now. */
-  #findStopBlocker(
-    pod: Pod,
-    statuses: readonly MemberStatus[],
-    pods: readonly (Pod | undefined)[],
-  ): string | undefined {
-    // After a change of the API's port, the old pods serve without responding to this update.
-    const serving = statuses.filter((each, index) => this.#isServing(each, pods[index]));
-    const status = serving.find(({ node }) => node.id === pod.metadata.name);
-    if (status === undefined || isStandalone(status)) return undefined;
-    const remoteBlocker = this.#options.elsewhere === undefined ? undefined : findQuorumBlocker(status);
-    if (remoteBlocker !== undefined) return remoteBlocker;
-    const members = toMemberViews(statuses).map((view) =>
-      serving.some(({ node }) => node.id === view.id) ? { ...view, state: "ready" as const } : view,
-    );
-    // Only a member's view can show that the other regions are up.
-    if (!statuses.some(({ view }) => isView(view)))
-      for (const { id } of this.#options.elsewhere ?? [])
-        members.push({
-          id: `${id} (unknown, because no member of this region responds)`,
-          voter: true,
-          state: "unready",
-        });
-    const decision = decideStop(members, [status.node.id], getRestartPolicy(members.length));
-    return decision.allowed ? undefined : `restarting ${status.node.id} is not safe: ${decision.reason}\n${forceHint}`;
-  }
-
-  /** Returns the pods that can be deleted now, if the StatefulSet uses the OnDelete strategy. */
-  #findReplaceablePods(
-    { metadata, spec, status }: StatefulSet,
-    pods: readonly (Pod | undefined)[],
-    statuses: readonly MemberStatus[],
-    desired: DesiredPod,
-  ): Pod[] {
-    if (spec.updateStrategy.type !== "OnDelete" || status.observedGeneration < metadata.generation) return [];
-    const views = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
-    const members = statuses.map((memberStatus, index) => {
-      const { id } = memberStatus.node;
-      const pod = pods[index];
-      const ready = this.#isServing(memberStatus, pod);
-      const unreachable = views.some((seen) => seen.id === id && seen.unreachable === true);
-      const hasNoVote = listAwaitedMembers(memberStatus, this.#options.elsewhere).length > 0;
-      return {
-        id,
-        outdated: pod !== undefined && pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired),
-        ready,
-        up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable && !hasNoVote),
-        behind: describeBacklog(id, memberStatus.response?.redundancy) !== undefined,
-        failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.timings.failingMs,
-      };
-    });
-    // A single node that grows into a cluster serves until all new members wait for it.
-    const others = statuses.filter((each) => !isStandalone(each));
-    const grows = others.length > 0 && others.length < statuses.length && others.every(isWaitingForMembers);
-    const next = grows
-      ? members.filter(({ outdated }) => outdated).map(({ id }) => id)
-      : selectPodsToReplace(members, findAgreedLeader(statuses));
-    // A new pod must stay ready for minReadySeconds, so that one that crashes right after startup blocks the rollout.
-    const copying = statuses.filter((each, index) => isCopying(each, pods[index])).length;
-    const settled = grows || status.availableReplicas + copying >= spec.replicas;
-    const serving = members.filter(({ ready }) => ready).map(({ id }) => id);
-    return pods
-      .filter((pod) => pod !== undefined)
-      .filter(({ metadata: { name } }) => next.includes(name) && (settled || !serving.includes(name)));
   }
 
   /** Kubernetes still reports a pod as ready for a few probes after the other regions are lost. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { getPublicPasswordId } from "@quorumkit/schema/internal/backup-password.ts";
-import type { NodeApi } from "../cluster/node-api.ts";
+import type { ListedMember, NodeApi } from "../cluster/node-api.ts";
 import type { Properties } from "../core/handler.ts";
 import type { ReadyResponse } from "../node/ready.ts";
 import { membersReady, type MembersReadyDeps } from "./members-ready.ts";
@@ -13,6 +13,8 @@ const setPath = "/apis/apps/v1/namespaces/default/statefulsets/orders";
 
 let kubernetes: FakeKubernetes;
 let responses: Map<string, Partial<ReadyResponse>>;
+/** The voters that have no pod. */
+let surplus: ListedMember[];
 let { context, lines } = testContext();
 
 const api: NodeApi = {
@@ -22,8 +24,17 @@ const api: NodeApi = {
     const rest = { generation: 1, lastReload: undefined, version: "" };
     return Promise.resolve(own === undefined ? undefined : { ...usual, ...rest, ...own });
   },
-  view: () => Promise.resolve({ clusterId: "c1", leader: "orders-1", members: ids.map((id) => ({ id, voter: true })) }),
-  remove: () => Promise.reject(new Error("nobody is removed here")),
+  view: () =>
+    Promise.resolve({
+      clusterId: "c1",
+      leader: "orders-1",
+      members: [...ids.map((id) => ({ id, voter: true })), ...surplus],
+    }),
+  remove: (_via, id) => {
+    surplus = surplus.filter((member) => member.id !== id);
+    return Promise.resolve(undefined);
+  },
+  transfer: () => assert.fail("the leadership does not move"),
 };
 
 const withNodes: WithNodes = (_kubernetes, _namespace, members, work) =>
@@ -87,6 +98,7 @@ function crashed(restartCount: number, exitCode = 78, message = "quorumkit-node:
 
 beforeEach(() => {
   kubernetes = new FakeKubernetes();
+  surplus = [];
   responses = new Map(ids.map((id) => [id, {}]));
   ({ context, lines } = testContext());
   statefulSet();
@@ -301,6 +313,26 @@ describe("with the OnDelete strategy", () => {
   });
 });
 
+describe("a redeployment over the volumes of more members", () => {
+  const left = (more: Partial<ListedMember>): ListedMember[] =>
+    ["orders-4", "orders-5"].map((id) => ({ id, voter: true, unreachable: true, addedByApi: false, ...more }));
+
+  test("removes the voters that no longer exist", async () => {
+    surplus = left({});
+    await handler.create(context, inputs());
+    assert.deepEqual(lines, ["info: removed member orders-5", "info: removed member orders-4"]);
+  });
+
+  test("fails and names them if their volumes may have the only copies", async () => {
+    surplus = left({ redundancy: { missingCopies: null, acceptsWrites: true } });
+    await assert.rejects(
+      handler.create(context, inputs()),
+      /^Error: orders-4 is a voter, .* only copies .*; orders-5 is/,
+    );
+    assert.equal(surplus.length, 2);
+  });
+});
+
 test("reports an unreachable Kubernetes node, with the fix", async () => {
   pod("orders-2", { ready: false });
   const object = kubernetes.objects.get("/api/v1/namespaces/default/pods/orders-2") as { spec: { nodeName?: string } };
@@ -452,7 +484,7 @@ for (const [redundancy, reason] of [
     responses.set("orders-3", { redundancy });
     await assert.rejects(
       handler.update(context, "id", {}, inputs({ readyTimeout: "50ms" })),
-      new RegExp(`restarting orders-2 is not safe: orders-3 ${reason}`),
+      new RegExp(`cannot restart orders-2: orders-3 ${reason}`),
     );
     assert.equal(remove.mock.callCount(), 0);
   });

@@ -10,8 +10,10 @@ import { ProgressTracker } from "@quorumkit/schema/internal/kit/progress.ts";
 import * as z from "zod";
 import { objectName } from "../../plan/kubernetes-names.ts";
 import { kubernetesMembersReadyInputs } from "../../resources/host/inputs/kubernetes.ts";
-import { followMembers } from "../cluster/formation.ts";
+import { followMembers, lostQuorumHint } from "../cluster/formation.ts";
 import type { NodeApi } from "../cluster/node-api.ts";
+import { removeMembers } from "../cluster/remove-members.ts";
+import { describeSurplus } from "../cluster/rollout.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { pickPreviousInputs } from "../core/inputs.ts";
 import { createHandler } from "../core/create-handler.ts";
@@ -89,6 +91,14 @@ export function membersReady({ connect, withNodes, api, timings }: MembersReadyD
       for (;;) {
         signal.throwIfAborted();
         const report = await monitor.poll(signal, { syncConfig: true, passwordIds });
+        const { rollout } = report;
+        const [next] = rollout.steps;
+        if (next?.action === "remove" && next.decision.allowed) {
+          const observe = async () => (await monitor.poll(signal, { syncConfig: false })).rollout;
+          await removeMembers(api(inputs.cluster, inputs.joinToken), observe, { log, signal, timeoutMs });
+          deadline = Date.now() + timeoutMs;
+          continue;
+        }
         const lines =
           report.clusterId === undefined
             ? report.lines
@@ -97,6 +107,7 @@ export function membersReady({ connect, withNodes, api, timings }: MembersReadyD
                 ...(await checkGateways(kubernetes, inputs, signal)),
               ];
         if (report.clusterId !== undefined && lines.length === 0) {
+          if (rollout.surplus.length > 0) throw new Error(describeSurplus(rollout));
           await finish(kubernetes, inputs, report, context);
           await warnAboutRegion(inputs, context, 3 * timings.reportMs);
           return { ...inputs, clusterId: report.clusterId };
@@ -108,7 +119,7 @@ export function membersReady({ connect, withNodes, api, timings }: MembersReadyD
           await finish(kubernetes, inputs, report, context);
           return { ...inputs, clusterId: "" };
         }
-        if (tracker.advance(measure(report.statuses)).length > 0 || report.done > done)
+        if (tracker.advance(measure(rollout.statuses)).length > 0 || report.done > done)
           deadline = Date.now() + timeoutMs;
         ({ done } = report);
         if (report.unrecoverable.length > 0 || Date.now() + timings.pollMs >= deadline)
@@ -179,7 +190,7 @@ export function membersReady({ connect, withNodes, api, timings }: MembersReadyD
         return { notes: await describeVolumes(await connect(inputs.connection), withGrownSize(inputs), signal) };
       }
       const lines = await withMonitor(inputs, async (monitor) => {
-        const { clusterId, lines, waiting } = await monitor.poll(signal, { syncConfig: false });
+        const { clusterId, lines, waiting, rollout } = await monitor.poll(signal, { syncConfig: false });
         // The last update ended in this state, and only the stacks of the other regions can change it.
         if (waiting.length > 0 && old["clusterId"] === "") {
           for (const line of waiting) await context.log("warning", line);
@@ -187,7 +198,7 @@ export function membersReady({ connect, withNodes, api, timings }: MembersReadyD
         }
         if (clusterId === undefined) return lines;
         // The ID changes with a restore, and when the other regions of a stretched cluster have joined.
-        return old["clusterId"] === clusterId ? undefined : [];
+        return old["clusterId"] === clusterId && rollout.steps.length + rollout.surplus.length === 0 ? undefined : [];
       }).catch((error: unknown) => {
         if (error instanceof ForeignClusterError) return [error.message];
         throw error;
@@ -265,11 +276,7 @@ function describeFailure(
       ? []
       : [`The old pods are still serving: ${serving.join(", ")}. They will be replaced once the new ones are ready`];
   // Without a majority there is no cluster for other members to join.
-  const lost = lines.some((line) => line.includes("no majority"))
-    ? [
-        "If a majority of the volumes is permanently lost, the cluster cannot recover automatically: see docs/runbooks/procedures/quorum-lost.md",
-      ]
-    : [];
+  const lost = lines.some((line) => line.includes("no majority")) ? [lostQuorumHint] : [];
   return [
     head,
     ...unrecoverable,

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { nodeConfigSchema, readNodeConfig, toWire, type NodeConfig, writeYaml, readLocated } from "@quorumkit/schema";
 import { splitSecrets, type ConfigParts } from "../../plan/secrets.ts";
+import { admissionFile } from "../../resources/host/inputs/nodes.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
 import type { Properties } from "../core/handler.ts";
 
@@ -55,4 +56,9 @@ export async function writeFiles(
     if (text === undefined) await rm(join(dirname(configFile), name), { force: true });
     else await writeFileAtomically(join(dirname(configFile), name), text);
   }
+}
+
+/** Returns the file that lets a node rejoin if it was removed from its cluster before now. */
+export function createAdmission(): Record<string, string> {
+  return { [admissionFile]: `${JSON.stringify({ admitted_at: new Date().toISOString() })}\n` };
 }

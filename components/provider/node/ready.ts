@@ -116,6 +116,11 @@ export function waitsForData(response: Pick<ReadyResponse, "data"> | undefined):
   return response?.data !== undefined && response.data.status !== "present";
 }
 
+/** Whether the node was removed from its cluster. It rejoins only after a new admission and a restart. */
+export function isRemoved(response: Pick<ReadyResponse, "reasons"> | undefined): boolean {
+  return response?.reasons.some((reason) => /\bwas removed from (?:its )?cluster\b/.test(reason)) === true;
+}
+
 /** Returns undefined if the expected node is ready. */
 export function explainUnready(
   response: ReadyResponse | undefined,

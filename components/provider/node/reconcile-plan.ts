@@ -13,7 +13,7 @@ import { ignoredByNode } from "@quorumkit/schema/internal/rules/ignored-options/
 import { canMigrateStore } from "@quorumkit/schema/internal/workloads.ts";
 import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
-import { type ReadyResponse, waitsForData } from "./ready.ts";
+import { isRemoved, type ReadyResponse, waitsForData } from "./ready.ts";
 import { migrationHint } from "../cluster/cluster-rename.ts";
 
 /** Longer values are truncated, because a preview has one line per option. */
@@ -98,6 +98,9 @@ export function planReconcile(
   // A running unit may not see a disk that was mounted after its start.
   if (waitsForData(observed.response)) {
     return { steps: [...write, "restart"], changes, drift: "the node is waiting for its data" };
+  }
+  if (isRemoved(observed.response)) {
+    return { steps: [...write, "restart"], changes, drift: "the node was removed from its cluster, and must rejoin" };
   }
   if (running === desiredChecksum && observed.runtime === "current") {
     return {

@@ -7,6 +7,7 @@ import { recordFile } from "@quorumkit/schema/internal/identity.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { nodeProcessInputs, nodeProcessOutputs } from "../../resources/host/inputs/nodes.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
+import { requireSafeRestart } from "../cluster/safe-restart.ts";
 import type { Context, ReadResult, Handler, Properties } from "../core/handler.ts";
 import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory } from "../core/ownership.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";
@@ -29,8 +30,8 @@ import {
 } from "./claims.ts";
 import { getProcessFiles, type NodeProcessInputs } from "./inputs.ts";
 import { findNodes, observeProcess, type ProcessIdentity, type ProcessObservation } from "./process-table.ts";
-import { archiveRemovalRecord, requireQuorumWithout } from "./quorum.ts";
 import { locateRuntime, providePrograms, type Runtime } from "./programs.ts";
+import { archiveRemovalRecord } from "./removal-record.ts";
 import { portsToCheck, stopNode } from "./start.ts";
 
 /** How long to wait for a node's response, in milliseconds. Shorter in previews. */
@@ -90,7 +91,6 @@ export function nodeProcess(): Handler {
     async create(context, inputs) {
       const directory = dirname(inputs.configFile);
       const before = await readIfExists(join(directory, ownerFile));
-      await archiveRemovalRecord(getNodeConfig(inputs).storage.dataDir);
       const owner = await claimDirectory(directory, context.urn);
       try {
         return { ...(await reconcile(context, inputs, {})), owner };
@@ -193,14 +193,11 @@ async function reconcile(context: Context, inputs: NodeProcessInputs, old: Prope
     context,
     startsWith.filter((config) => config !== undefined),
   );
-  if (steps.includes("restart") && observed.response?.ready !== false && running !== undefined) {
-    await requireQuorumWithout(
-      running,
-      wanted,
-      { ...context, timeoutMs: probeTimeouts.update },
-      observed.response !== undefined,
-    );
+  if (steps.includes("restart")) {
+    const restart = { wanted, running, inputs, old, wasReady: observed.response?.ready === true };
+    await requireSafeRestart(restart, { ...context, timeoutMs: parseDuration(inputs.startTimeout) });
   }
+  if (startsWith.length > 0) await archiveRemovalRecord(wanted.storage.dataDir);
   const identity = await applySteps({ inputs, wanted, runtime, observed, programs, log: context.log, signal }, steps);
   return toState(inputs, wanted, identity, runtime.version);
 }

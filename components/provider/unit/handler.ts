@@ -6,6 +6,7 @@ import { admissionFile, nodeUnitInputs, nodeUnitOutputs } from "../../resources/
 import { apiAddress } from "../../plan/endpoints.ts";
 import { commandFile, configFileName, getNodeBinary, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { waitForOwnRotations } from "../backup/password-rotation.ts";
+import { requireSafeRestart } from "../cluster/safe-restart.ts";
 import { Claims, isOwnedBy, parseOwner } from "../core/ownership.ts";
 import type { CheckFailure, Context, Handler, Properties } from "../core/handler.ts";
 import { readInputs } from "../core/inputs.ts";
@@ -18,7 +19,7 @@ import {
   getRecordedConfig,
   rejectUnsafeAdoption,
 } from "../node/inputs.ts";
-import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
+import { createAdmission, formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
 import { completeNodeInputs, diffWithRuntime, listChangesWithEffects } from "../node/on-change.ts";
 import {
   growsIntoCluster,
@@ -27,9 +28,8 @@ import {
   type ObservedNode,
   getOutdatedOutput,
 } from "../node/reconcile-plan.ts";
-import { followStartup, type ReadyResponse, reloadAndWait, runsConfig } from "../node/ready.ts";
+import { followStartup, isRemoved, type ReadyResponse, reloadAndWait, runsConfig } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
-import { requireQuorumWithout } from "../process/quorum.ts";
 import { createHandler } from "../core/create-handler.ts";
 import { getBundle, type Bundle } from "./bundle.ts";
 import { createDirectoriesScript, type NodeUnitInputs, renderNodeUnit } from "./inputs.ts";
@@ -50,7 +50,7 @@ import {
 } from "./remote-unit.ts";
 import { runRemoteOrThrow } from "./ssh.ts";
 
-/** How long to wait for a node's response, and for the other members to be ready. In milliseconds. */
+/** How long to wait for a node's response, in milliseconds. */
 const probeTimeout = 10_000;
 
 /** Creates the handler for one provider run. */
@@ -202,14 +202,15 @@ async function reconcileUnit(context: Context, inputs: NodeUnitInputs, old: Prop
   const failures = remote.active && !hasConfig(old) ? rejectUnsafeAdoption(configText, wanted) : [];
   if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
   await runRemoteOrThrow(inputs, "preparing the host", createDirectoriesScript(inputs, wanted));
-  if (steps.includes("restart") && response?.ready !== false && running !== undefined) {
-    const options = { ...context, timeoutMs: 6 * probeTimeout, probe: (url: string) => fetchReadiness(inputs, url) };
-    await requireQuorumWithout(running, wanted, options, response !== undefined);
+  if (steps.includes("restart")) {
+    const ssh = { ...inputs, node: getNodeBinary(inputs) };
+    const restart = { wanted, running, inputs, old, ssh, wasReady: response?.ready === true };
+    await requireSafeRestart(restart, { ...context, timeoutMs: parseDuration(inputs.startTimeout) });
   }
   const write = (files: Readonly<Record<string, string>>, mode: string, owner = inputs.serviceUser) =>
     writeUnitFiles(inputs, id, files, { mode, owner });
-  const admission = { [admissionFile]: `${JSON.stringify({ admitted_at: new Date().toISOString() })}\n` };
-  await write({ ...inputs.files, ...(hasConfig(old) ? {} : admission) }, "0400");
+  const isAdmitted = !hasConfig(old) || !remote.active || isRemoved(response);
+  await write({ ...inputs.files, ...(isAdmitted && createAdmission()) }, "0400");
   if (steps.includes("write-config")) await write({ [configFileName]: formatConfigFile(wanted) }, "0600");
   try {
     if (steps.includes("reload")) {

@@ -10,6 +10,7 @@ import { LeaderLast, type LeaderLastArgs } from "../host/cluster.ts";
 import { NodeConfigFile, type NodeConfigFileArgs, NodeReady, type NodeReadyArgs } from "../host/nodes.ts";
 import type { ServiceFiles } from "../host/docker.ts";
 import { configDirectory } from "../containers.ts";
+import { RolloutOrder } from "../rollout-order.ts";
 import { containerChecksum, createContainer, createImage } from "./container.ts";
 import {
   resolveContents,
@@ -68,7 +69,7 @@ export interface NodesChildren {
 }
 
 /**
- * Creates the node containers. An update transfers leadership first, then replaces one node at a time, each after the
+ * Creates the node containers. An update replaces one node at a time, in the order of the rollout, each after the
  * previous one is ready. Sidecars are also replaced one at a time. A node that waits for later nodes counts as started as
  * long as none of them is serving. Hot-reloadable changes to the config and its files are reloaded.
  */
@@ -96,25 +97,26 @@ export function createNodes(context: NodesContext): NodesChildren {
     override(context, "leader", leaderArgs, ["cluster", "nodes", "dockerHost", "joinToken"]),
     { parent: component, dependsOn: [host.check] },
   );
+  const order = new RolloutOrder(leader);
+  const sidecarOrder = new RolloutOrder(leader);
   const created: NodeChildren[] = [];
-  let previousSidecar: pulumi.Resource[] = [];
   for (const [position, part] of prepared.entries()) {
-    const previous = created.at(-1);
-    const after = [leader, ...checks, ...(previous === undefined ? [] : [previous.ready])];
-    const node = createNode(context, part, { image, position, after });
-    created.push(node);
     const { shape, sidecar } = part.node;
+    const after = [leader, ...checks, order.getPrevious(shape.name)];
+    const node = createNode(context, part, { image, position, after, leader });
+    order.add(shape.name, node.ready);
+    created.push(node);
     if (sidecar === undefined) continue;
     const children = createService({
       ...context,
       ...sidecar,
       position,
       // The node's container initializes the shared volumes.
-      dependsOn: [node.container, ...previousSidecar],
+      dependsOn: [node.container, sidecarOrder.getPrevious(shape.name)],
       replaceWith: getReplaceTriggers(context, shape, part.volumes),
     });
     Object.assign(node, { [camelCase(sidecar.shape.kind.replaceAll("-", "_"))]: children });
-    previousSidecar = [children.ready];
+    sidecarOrder.add(shape.name, children.ready);
   }
   return { image, leader, nodes: created };
 }
@@ -140,13 +142,14 @@ interface RolloutPosition {
   image: docker.RemoteImage;
   position: number;
   /** The node is not changed until these resources are done. */
-  after: readonly pulumi.Resource[];
+  after: readonly pulumi.Input<pulumi.Resource>[];
+  leader: LeaderLast;
 }
 
 function createNode(
   context: NodesContext,
   prepared: PreparedNode,
-  { image, position, after }: RolloutPosition,
+  { image, position, after, leader }: RolloutPosition,
 ): NodeChildren {
   const { name: component, host, nodes, startTimeout } = context;
   const { node, volumes, mounted, checksum } = prepared;
@@ -156,7 +159,7 @@ function createNode(
   const owned = ["path", "config", "secretConfig", "files", "container", "dockerHost"] as const;
   const config = new NodeConfigFile(
     `${name}-config`,
-    override(context, "config", configFileArgs(context, node), owned),
+    override(context, "config", configFileArgs(context, prepared), owned),
     { parent: context.component, dependsOn: [host.check, ...after] },
   );
   const paths = [configDirectory, ...mounted.map(({ path }) => path)];
@@ -174,6 +177,7 @@ function createNode(
     nodeId: shape.name,
     configChecksum: node.node.checksum,
     members: pulumi.all(nodes.filter((other) => other !== node).map((other) => other.address)),
+    mayWait: leader.repairs.apply((ids: string[] | undefined) => ids?.includes(shape.name) === true),
     startTimeout,
   };
   const ready = new NodeReady(
@@ -184,7 +188,7 @@ function createNode(
   return { config, volumes, files, container, ready };
 }
 
-function configFileArgs(context: NodesContext, node: NodeArgs): NodeConfigFileArgs {
+function configFileArgs(context: NodesContext, { node, checksum }: PreparedNode): NodeConfigFileArgs {
   const { shape, service, known, address, provided = {} } = node;
   const siblingFiles = pulumi.all([service, pulumi.output(provided)]).apply(([planned, texts]) => {
     const files = planned.files.filter(({ directory }) => directory === configDirectory);
@@ -200,5 +204,7 @@ function configFileArgs(context: NodesContext, node: NodeArgs): NodeConfigFileAr
     container: getDockerName(context.placement, shape.name),
     dockerHost: context.host.dockerHost,
     address,
+    rolls: checksum,
+    members: pulumi.all(context.nodes.map((each) => ({ id: each.shape.name, address: each.address }))),
   };
 }

@@ -15,7 +15,7 @@ export interface ServiceContext extends ClusterContext {
   /** File contents that are not in the plan. */
   provided?: ProvidedContents;
   /** The readiness resources of the services in the plan's `after`. */
-  dependsOn?: readonly pulumi.Resource[];
+  dependsOn?: readonly pulumi.Input<pulumi.Resource>[];
   /** Resources whose replacement replaces the container, in addition to its volumes and network. */
   replaceWith?: pulumi.Resource[];
   /** Its index in the plan; see a container's `position`. Default: 0. */

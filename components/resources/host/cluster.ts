@@ -7,9 +7,9 @@ import type { clusterMembersInputs, clusterPlacementInputs, leaderLastInputs } f
 export type ClusterMembersArgs = ResourceArgs<typeof clusterMembersInputs>;
 
 /**
- * Waits until the nodes form one cluster: all ready, all voters, and one leader. On scale-down, it first removes the surplus
- * members one at a time. Their processes stop afterwards, because Pulumi deletes resources at the end of an update. It
- * rejects a change that would lose the quorum. Deleting it has no effect.
+ * Waits until the nodes form one cluster: all ready, one leader, and no other voters. It removes surplus members one at a time,
+ * unless that would lose the quorum, and fails if one was added through the API. Their processes stop afterwards, because Pulumi
+ * deletes resources at the end of an update. Deleting it has no effect.
  */
 export class ClusterMembers extends KitResource {
   static readonly __pulumiType = "quorumkit:cluster:ClusterMembers";
@@ -63,7 +63,10 @@ export class LeaderLast extends KitResource {
   static readonly get: Get<LeaderLast, LeaderLastArgs> = createGetter(LeaderLast);
   static override readonly isInstance = createInstanceCheck<LeaderLast>(LeaderLast.__pulumiType);
 
+  /** The IDs of the members that are not healthy. They are started or restarted before the others. */
+  declare readonly repairs: pulumi.Output<string[]>;
+
   constructor(name: string, args: LeaderLastArgs, opts?: pulumi.CustomResourceOptions) {
-    super(LeaderLast.__pulumiType, name, { ...args }, opts, ["joinToken"]);
+    super(LeaderLast.__pulumiType, name, { repairs: undefined, ...args }, opts, ["joinToken"]);
   }
 }

@@ -16,6 +16,7 @@ import type { ClusterCertificates, RandomToken } from "../../resources/host/keys
 import { NodeUnit, type NodeUnitArgs } from "../../resources/host/nodes.ts";
 import { BalancerTrust, HostPreflight, ServiceUnit, type ServiceUnitArgs } from "../../resources/host/units.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
+import { RolloutOrder } from "../../resources/rollout-order.ts";
 import type { CommonChildren, TargetContext } from "../context.ts";
 import { type FirewallKind, formatPreviousHosts, previousHostsFile } from "./firewall.ts";
 import {
@@ -43,7 +44,7 @@ export interface Children extends CommonChildren, IdentityChildren {
   password: RandomToken;
   /** Transfers leadership before nodes are restarted. */
   leader: LeaderLast;
-  /** Members first. Each depends on the previous one, so an update restarts one at a time. A new cluster's members start together. */
+  /** Members first. An update restarts one at a time. A new cluster's members start together. */
   units: NodeUnit[];
   members: ClusterMembers;
   /** The supporting services, by service and host name, for example `load-balancer-a`. */
@@ -127,14 +128,20 @@ export function createChildren(context: HostsContext): Children {
   const trust = createBalancerTrust(context, keys.certificates, childOptions(...checks));
 
   const isNew = isNewCluster(preflight);
+  const order = new RolloutOrder(leader);
+  const getPrevious = (id: string) =>
+    isNew.apply((yes) => (yes ? pulumi.output<pulumi.Resource>(preflight) : order.getPrevious(id)));
   const units: NodeUnit[] = [];
   for (const host of listNodeHosts(structure)) {
     const owned = ["host", "config", "secretConfig", "files"] as const;
     const args = override(context, "unit", getUnitArgs(context, host, keys), owned);
-    const previous = units.at(-1) ?? preflight;
-    const predecessors = host.roles.includes("member") ? [isNew.apply((yes) => (yes ? preflight : previous))] : units;
+    const id = getNodeId(structure, host);
+    const isMember = host.roles.includes("member");
+    const predecessors = isMember ? [getPrevious(id)] : units;
     const options = childOptions(...checks, ...firewalls, ...trust, ...predecessors);
-    units.push(new NodeUnit(`${name}-unit-${host.name}`, args, options));
+    const unit = new NodeUnit(`${name}-unit-${host.name}`, args, options);
+    units.push(unit);
+    if (isMember) order.add(id, unit);
   }
   const nodes = forMembers(({ node, ...reach }) => ({ ...reach, checksum: node.checksum }));
   const members = joinMembers(context, { cluster, nodes, joinToken, readyTimeout }, childOptions(...units));

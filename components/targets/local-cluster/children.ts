@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { configArgs, createToken, issueCertificates, joinMembers, override } from "../../resources/children.ts";
 import { guardData, type IdentityChildren, listMembers } from "../../resources/data-guard.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
+import { RolloutOrder } from "../../resources/rollout-order.ts";
 import type { ClusterCertificates, ClusterCertificatesArgs, RandomToken } from "../../resources/host/keys.ts";
 import {
   type ClusterMembers,
@@ -26,7 +27,7 @@ export interface Children extends CommonChildren, IdentityChildren {
   certificates?: ClusterCertificates;
   /** Transfers leadership before nodes are restarted. */
   leader: LeaderLast;
-  /** In node order. Each depends on the previous one, so an update restarts one at a time. */
+  /** In node order. An update restarts one at a time. */
   processes: NodeProcess[];
   members: ClusterMembers;
 }
@@ -64,13 +65,14 @@ export function createChildren(context: LocalClusterContext): Children {
   });
   const readyTimeout = plan.apply(({ spec }) => spec.target.localCluster.startTimeout);
   const guard = guardData(context, { members: storage, paths: "all", password: backupPassword, readyTimeout });
-  const processes: NodeProcess[] = [];
-  for (const [position, id] of ids.entries()) {
-    const previous = processes.at(-1);
+  const order = new RolloutOrder(leader);
+  const processes = ids.map((id, position) => {
     const args = override(context, "process", processArgs(context, position, nodeFiles(plan, id, keys)), owned);
-    const options = { ...parent, dependsOn: [previous ?? leader, ...guard.checks] };
-    processes.push(new NodeProcess(`${name}-process-${position + 1}`, args, options));
-  }
+    const options = { ...parent, dependsOn: [order.getPrevious(id), ...guard.checks] };
+    const node = new NodeProcess(`${name}-process-${position + 1}`, args, options);
+    order.add(id, node);
+    return node;
+  });
   const members = joinMembers(
     context,
     {

@@ -93,6 +93,10 @@ class ComposeStack extends Stack {
     }
   }
 
+  stopLastToRestart(): Promise<void> {
+    return this.editDisks("true", this.members.slice(-1));
+  }
+
   async startMembers(): Promise<void> {
     await this.#docker.docker("start", ...this.members.map((member) => this.#getContainer(member)));
   }

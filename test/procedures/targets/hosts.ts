@@ -81,6 +81,11 @@ export class HostStack extends Stack {
     return this.#useHosts(list);
   }
 
+  override removeNewest(count: number): Promise<void> {
+    this.#spare.push(...this.list.slice(-count));
+    return this.setHosts(this.list.slice(0, -count));
+  }
+
   setHosts(list: readonly ListedHost[]): Promise<void> {
     return this.edit(this.#useHosts(list));
   }
@@ -112,6 +117,10 @@ export class HostStack extends Stack {
       return this.getHost(member).run(`${kill}; cd ${dataDirectory} && { ${script}; }`);
     };
     await Promise.all(members.map(edit));
+  }
+
+  stopLastToRestart(): Promise<void> {
+    return this.editDisks("true", this.members.slice(-1));
   }
 
   async startMembers(members = this.members): Promise<void> {

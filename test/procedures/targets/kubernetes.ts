@@ -143,6 +143,17 @@ export class KubernetesStack extends Stack {
 
   /** Deletes pods without a graceful shutdown: a stopped process ignores SIGTERM, so the kubelet kills it. */
   async #crash(members: readonly Member[], meanwhile?: () => Promise<void>): Promise<void> {
+    await this.#freeze(members);
+    await meanwhile?.();
+    await this.kubectl("delete", "pods", ...members.map(({ id }) => id), "--grace-period=1");
+  }
+
+  /** The kubelet would restart a killed member at once. */
+  stopLastToRestart(): Promise<void> {
+    return this.#freeze([this.first]);
+  }
+
+  async #freeze(members: readonly Member[]): Promise<void> {
     const pods = members.map(({ id }) => id);
     const listed = await this.kubectl(
       "get",
@@ -160,8 +171,6 @@ export class KubernetesStack extends Stack {
     assert.ok(pids.length > 0, `${pods.join(", ")} have no processes`);
     // A short-lived process may have exited meanwhile.
     await tryRun("kill", ["-STOP", ...pids]);
-    await meanwhile?.();
-    await this.kubectl("delete", "pods", ...pods, "--grace-period=1");
   }
 
   /** The StatefulSet restarts the members at once, on new volumes. */

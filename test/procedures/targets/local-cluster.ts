@@ -86,6 +86,10 @@ export class LocalStack extends Stack<ProcessMember> {
     for (const { dataDirectory } of this.members) await this.shell(`cd ${dataDirectory}\n${script}`);
   }
 
+  stopLastToRestart(): Promise<void> {
+    return crash(this.members.slice(-1));
+  }
+
   async startMembers(): Promise<void> {
     for (const { file } of this.members)
       await this.shell(`setsid -f quorumkit-node start --config ${file} >> ${dirname(file)}/node.log 2>&1`);

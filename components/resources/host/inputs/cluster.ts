@@ -14,6 +14,7 @@ export const clusterMembersInputs = defineInputs({
         address: z.url(),
         checksum: z.string(),
         ssh: z.object({ ...sshAccessInputs }).optional(),
+        away: z.boolean().optional(),
       }),
     )
     .min(1),
@@ -49,6 +50,7 @@ export const leaderLastInputs = defineInputs({
         container: z.string(),
         rolls: z.string(),
         ssh: z.object({ ...sshAccessInputs }).optional(),
+        away: z.boolean().optional(),
       }),
     )
     .min(1),

@@ -113,6 +113,10 @@ export const nodeConfigFileInputs = defineInputs({
   dockerHost: z.string(),
   /** Address of the node's API from this host. */
   address: z.url(),
+  /** The wanted label `quorumkit.checksum` of a member's container. If it differs, the update waits until the member may stop. */
+  rolls: z.string().optional(),
+  /** All members, with the addresses of their APIs from this host. */
+  members: z.array(z.object({ id: z.string().min(1), address: z.url() })).optional(),
 });
 
 export const nodeReadyInputs = defineInputs({
@@ -133,6 +137,8 @@ export const nodeReadyInputs = defineInputs({
    * must be ready. Default: none (a single node).
    */
   members: z.array(z.url()).default([]),
+  /** The node was not serving before this update, so it counts as started while it waits for others. Default: false. */
+  mayWait: z.boolean().default(false),
   /** How long to wait. Default: `60s`. */
   startTimeout: durationInput.default("60s"),
 });
