@@ -21,7 +21,11 @@ export function describeHost({ name, host }: PreflightHost): string {
 
 export interface HostFacts {
   /** As `uname -m` prints it. */
-  machine: string;
+  architecture: string;
+  /** From /etc/machine-id, or empty. It survives a reboot and a new address, but hosts that were cloned from one disk may share it. */
+  machineId: string;
+  /** Identifies the running system. It differs between clones, and changes with a reboot. */
+  instance: string;
   /** The required commands and files that it lacks. */
   missing: string[];
   /** Whether a program has yet to be uploaded. */
@@ -35,6 +39,13 @@ export interface HostFacts {
   runsMember: boolean;
   /** The lower bound of its clock's offset from this host's, in milliseconds. Negative if it is behind. */
   clockOffset: number;
+}
+
+/** It has no facts if the host could not be checked. */
+export interface CheckedHost {
+  host: PreflightHost;
+  facts?: HostFacts;
+  error?: Error;
 }
 
 const commands = ["systemctl", "useradd", "runuser", "flock", "tar", "gzip", "sha256sum", "base64", "find"];
@@ -51,7 +62,10 @@ export async function readHostFacts(host: PreflightHost, paths: readonly string[
     `for file in $(grep -lsF "$x" /proc/[0-9]*/cgroup); do ls -l "\${file%cgroup}fd" 2>/dev/null | sed -n 's/.*socket:\\[\\(.*\\)\\]/own \\1/p'; done`,
   );
   const script = [
-    "set +e; echo machine $(uname -m)",
+    "set +e; echo architecture $(uname -m)",
+    "echo machine-id $(cat /etc/machine-id)",
+    // Containers share the boot ID of their kernel.
+    "echo instance $(cat /etc/machine-id /proc/sys/kernel/random/boot_id; readlink /proc/self/ns/net)",
     "[ -d /run/systemd/system ] || echo missing systemd",
     each(commands, `command -v "$x" >/dev/null || echo "missing $x"`),
     each(requires, `[ -e "$x" ] || echo "missing $x"`),
@@ -85,7 +99,9 @@ export function parseHostFacts(output: string, paths: readonly string[]): Omit<H
     return [paths[index] ?? "", 1_024 * Number(columns[used - 1])] as const;
   });
   return {
-    machine: select("machine").join(),
+    architecture: select("architecture").join(),
+    machineId: select("machine-id").join(),
+    instance: select("instance").join(),
     missing: select("missing").map((words) => words.join(" ")),
     needsUpload: select("upload").length > 0,
     freeBytes: Object.fromEntries(freeBytes),

@@ -27,7 +27,9 @@ function createPreflight(states: HostStates) {
     if (state === "dead") return Promise.reject(new Error("No route to host"));
     const freeBytes = Object.fromEntries(paths.map((path) => [path, 2 ** 40]));
     const empty = {
-      machine: "aarch64",
+      architecture: "aarch64",
+      machineId: `id-${host}`,
+      instance: host,
       missing: [],
       needsUpload: true,
       busyPorts: [],
@@ -95,10 +97,19 @@ test("reports empty hosts only on its creation, and only if no member runs or ha
   assert.equal(updated["emptyAt"], 0);
 });
 
+test("records the machine IDs by host name, and keeps them if the hosts are not checked", async () => {
+  const preflight = createPreflight({ 3: { machineId: "" } });
+  const olds = toInputs(three, { machineIds: { a: "before" } });
+  assert.deepEqual(await preflight.completeInputs?.(context, olds, toInputs(three)), { machineIds: { a: "before" } });
+  await preflight.check?.(context, olds, toInputs(three));
+  const news = toInputs(three, await preflight.completeInputs?.(context, olds, toInputs(three)));
+  assert.deepEqual((await preflight.update(context, "orders", olds, news))["machineIds"], { a: "id-1", b: "id-2" });
+});
+
 test("a port of the cluster's own units is not busy", () => {
   const socket = (local: string, inode: number) => `0: ${local} 00000000:0000 0A 0:0 00:0 0 999 0 ${inode} 1`;
   const output = [
-    "machine x86_64",
+    "architecture x86_64",
     "disk my nas 100 40 60 40% /mnt/my data",
     `tcp ${socket("00000000:094C", 11)}`,
     `tcp ${socket("00000000000000000000000000000000:1F90", 12)}`,

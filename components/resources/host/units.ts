@@ -20,9 +20,12 @@ export class HostPreflight extends KitResource {
   declare readonly previousHosts: pulumi.Output<string[]>;
   /** When its creation found no running member and no data, in milliseconds since the epoch. Otherwise, or after an update, 0. */
   declare readonly emptyAt: pulumi.Output<number>;
+  /** The contents of each host's /etc/machine-id, by host name. */
+  declare readonly machineIds: pulumi.Output<Record<string, string>>;
 
   constructor(name: string, args: HostPreflightArgs, opts?: pulumi.CustomResourceOptions) {
-    super(HostPreflight.__pulumiType, name, { previousHosts: undefined, emptyAt: undefined, ...args }, opts);
+    const outputs = { previousHosts: undefined, emptyAt: undefined, machineIds: undefined };
+    super(HostPreflight.__pulumiType, name, { ...outputs, ...args }, opts);
   }
 }
 
