@@ -10,6 +10,14 @@ import { isAtLeast, parseVersion } from "./versions.mjs";
 
 const wrapper = fileURLToPath(new URL("../bin/pulumi.mjs", import.meta.url));
 
+/** On a busy host, a large program that works can take long to start. In milliseconds. */
+const versionTimeout = 120_000;
+
+/** @param {import("./process.mjs").Captured} result */
+function describeFailure({ code, stderr }) {
+  return `it fails to run: ${stderr.trim().split("\n").slice(-3).join("; ") || `exit code ${code}`}`;
+}
+
 /**
  * @param {string} name
  * @returns {string} the executable's file name on this platform
@@ -71,11 +79,11 @@ export async function locatePulumi({ env = process.env, minimumVersion, onReject
   for (const { path, where } of candidates) {
     const result = await capture(path, ["version"], {
       env: { ...env, PULUMI_SKIP_UPDATE_CHECK: "true" },
-      timeout: 20_000,
+      timeout: versionTimeout,
     });
     const version = result.stdout.trim();
     if (result.code === 0 && isAtLeast(version, minimumVersion)) return { path, version, where };
-    const reason = result.code === 0 ? `it is ${version}, older than ${minimumVersion}` : "it fails to run";
+    const reason = result.code === 0 ? `it is ${version}, older than ${minimumVersion}` : describeFailure(result);
     onRejected?.(`${path} is not used: ${reason}`);
   }
   return undefined;
@@ -152,8 +160,8 @@ export async function locateEtcd({
  * @returns {Promise<string | undefined>}
  */
 async function checkEtcdVersion(path, minorVersion, env) {
-  const result = await capture(path, ["--version"], { env, timeout: 20_000 });
-  if (result.code !== 0) return `it fails to run: ${result.stderr.trim().split("\n")[0]}`;
+  const result = await capture(path, ["--version"], { env, timeout: versionTimeout });
+  if (result.code !== 0) return describeFailure(result);
   const version = parseVersion(result.stdout)?.join(".") ?? "an unknown version";
   return version.startsWith(`${minorVersion}.`) ? undefined : `it is ${version}, not ${minorVersion}`;
 }
@@ -178,8 +186,8 @@ export function locateEngine({ name, variable, minimumVersion, versionCommand },
  */
 export async function locateByVersion({ variable, candidates, args, env, minimumVersion, onRejected }) {
   const checkVersion = async (/** @type {string} */ path) => {
-    const result = await capture(path, args, { env, timeout: 20_000 });
-    if (result.code !== 0) return `it fails to run: ${result.stderr.trim().split("\n")[0]}`;
+    const result = await capture(path, args, { env, timeout: versionTimeout });
+    if (result.code !== 0) return describeFailure(result);
     if (isAtLeast(result.stdout, minimumVersion)) return undefined;
     return `it is ${parseVersion(result.stdout)?.join(".") ?? "an unknown version"}, older than ${minimumVersion}`;
   };

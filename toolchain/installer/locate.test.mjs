@@ -46,7 +46,7 @@ test("skips and reports a CLI that is too old or broken", async (context) => {
   assert.equal(found?.path, join(folder, "good", "pulumi"));
   assert.deepEqual(rejected, [
     `${join(folder, "old", "pulumi")} is not used: it is v3.99.0, older than 3.200.0`,
-    `${join(folder, "broken", "pulumi")} is not used: it fails to run`,
+    `${join(folder, "broken", "pulumi")} is not used: it fails to run: exit code 3`,
   ]);
 });
 

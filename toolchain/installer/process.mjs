@@ -46,7 +46,8 @@ export function capture(command, args, options = {}) {
       child.stderr.destroy();
     });
     child.on("close", (code, signal) => {
-      if (signal) output.stderr += `${command} was terminated by ${signal}\n`;
+      if (child.killed) output.stderr += `${command} did not finish within ${(options.timeout ?? 0) / 1000} s\n`;
+      else if (signal) output.stderr += `${command} was terminated by ${signal}\n`;
       resolve({ code: code ?? 1, ...output });
     });
   });
