@@ -89,7 +89,9 @@ function errorLines(text) {
  * @param {string} [linuxArch] cross-compiles for a Linux host
  */
 export async function goBuild(build, folder, onProgress, linuxArch) {
-  const target = linuxArch ? { GOOS: "linux", GOARCH: toLinuxGoArch("linux", linuxArch) } : {};
+  const target = linuxArch
+    ? { GOOS: "linux", GOARCH: toLinuxGoArch("linux", linuxArch), GOAMD64: "v1", GOARM64: "v8.0" }
+    : {};
   const env = { ...process.env, ...goSettings, ...target };
   const cwd = join(folder, `source-${basename(build.folder)}`);
   cpSync(sourceFolder(build), cwd, { recursive: true });

@@ -1,5 +1,6 @@
 /** The programs that quorumkit installs on Linux hosts, at the versions of the default images. */
 import { basename, dirname } from "node:path";
+import { Problem } from "./problem.mjs";
 import { ensureTool } from "./provide-tool.mjs";
 import { githubRelease, linuxRelease } from "./releases.mjs";
 import { etcdTool } from "./tools.mjs";
@@ -7,10 +8,12 @@ import { engineTools } from "./workloads/index.mjs";
 
 /** @typedef {import("./tools.mjs").Tool} Tool */
 
+export { hostGlibcVersion } from "./provide-tool.mjs";
+
 export const hostNodeVersion = "24.24.0";
 
 /** @param {string} option */
-const useOwn = (option) => `install it on the hosts, and set target.hosts.binaries.${option} to its path`;
+const useOwn = (option) => `use their package manager, and set target.hosts.binaries.${option} to its path`;
 
 /**
  * prometheus/promu: `cmd/tarball.go` and `cmd/checksum.go`.
@@ -31,9 +34,7 @@ const prometheusProject = (name, version) => ({
 export const prometheusRelease = prometheusProject("prometheus", "3.13.5");
 
 /** @type {readonly Tool[]} */
-export const hostTools = [
-  etcdTool,
-  ...engineTools,
+const monitoringTools = [
   prometheusRelease,
   prometheusProject("alertmanager", "0.35.0"),
   prometheusProject("node_exporter", "1.13.1"),
@@ -48,6 +49,16 @@ export const hostTools = [
     }),
     install: useOwn("grafana"),
   },
+];
+
+/** @type {readonly Tool[]} */
+export const hostTools = [
+  { ...etcdTool, install: `${etcdTool.install}. Then set consensus.binary to its path` },
+  ...engineTools.map((tool) => ({
+    ...tool,
+    install: `${tool.install}. Then set the engine's binary option to its path`,
+  })),
+  ...monitoringTools,
   // nginx publishes executables only as packages of distributions.
   { name: "nginx", version: "1.31.1", builds: [], condaPackages: ["nginx=1.31.1"], install: useOwn("nginx") },
 ];
@@ -60,6 +71,11 @@ export const hostTools = [
  * @returns {Promise<string>} the folder to copy. The executable is in it, or in its `sbin` or `bin`
  */
 export async function ensureHostTool(tool, linuxArch, gpus) {
-  const folder = await ensureTool({ ...tool, linuxArch, ...(gpus && { condaPackages: undefined }) });
+  const folder = await ensureTool({ ...tool, linuxArch, ...(gpus && { condaPackages: undefined }) }).catch((error) => {
+    if (error instanceof Problem && monitoringTools.includes(tool)) {
+      error.remedies.push("deploy without monitoring: remove the role monitoring in target.hosts.list");
+    }
+    throw error;
+  });
   return basename(folder) === "bin" ? dirname(folder) : folder;
 }

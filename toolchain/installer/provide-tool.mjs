@@ -17,6 +17,16 @@ import { minimumGoVersion } from "./tools.mjs";
  * @typedef {{ folder?: string, reason?: string }} InstallResult the folder of the executables, or the reason for the failure
  */
 
+/** The oldest glibc that hosts may have, which is the minimum of Node.js. */
+export const hostGlibcVersion = "2.28";
+
+/** Describes the oldest supported host to micromamba, which would otherwise select packages for this one. */
+const condaHost = {
+  CONDA_OVERRIDE_GLIBC: hostGlibcVersion,
+  CONDA_OVERRIDE_LINUX: "4.18",
+  CONDA_OVERRIDE_CUDA: "",
+};
+
 /**
  * Gets a tool from the fastest source: the cache, its official release, conda-forge, or a Go build.
  * @param {Tool} tool
@@ -42,11 +52,17 @@ export async function ensureTool(tool, failures = []) {
   }
   if (tool.builds.length > 0) return ensureBuilt(tool, reasons);
   throw new Problem(`Installing ${tool.name} ${tool.version}`, reasons.join("\n"), [
-    `install it yourself: ${tool.install}`,
-    ...(tool.condaPackages
+    "if a download failed: check the network and the proxy settings, then run this again",
+    describeOwnInstall(tool),
+    ...(tool.condaPackages && findOnPath("micromamba").length === 0
       ? ["install micromamba (https://mamba.readthedocs.io), then run this again to get it from conda-forge"]
       : []),
   ]);
+}
+
+/** @param {Tool} tool */
+function describeOwnInstall({ install, linuxArch }) {
+  return `install it ${linuxArch ? "on the hosts" : "yourself"}: ${install}`;
 }
 
 /**
@@ -124,8 +140,13 @@ export async function ensureFromConda(tool, env = process.env) {
       const platform = tool.linuxArch ? ["--platform", tool.linuxArch === "x64" ? "linux-64" : "linux-aarch64"] : [];
       const from = ["--override-channels", "--channel", "conda-forge", ...platform];
       const args = ["create", "--yes", "--prefix", join(temporary, "prefix"), ...from, ...(tool.condaPackages ?? [])];
-      const result = await capture(micromamba, args, { env, timeout: 600_000 });
-      if (result.code !== 0) throw new Error(result.stderr.trim().split("\n").at(-1));
+      const target = tool.linuxArch && {
+        ...condaHost,
+        CONDA_OVERRIDE_ARCHSPEC: tool.linuxArch === "x64" ? "x86_64" : "aarch64",
+      };
+      const result = await capture(micromamba, args, { env: { ...env, ...target }, timeout: 600_000 });
+      // The solver explains a conflict before its last line.
+      if (result.code !== 0) throw new Error(result.stderr.trim().split("\n").slice(-12).join("\n"));
     }),
   );
 }
@@ -137,7 +158,8 @@ export async function ensureFromConda(tool, env = process.env) {
  */
 function condaFolder(tool, env = process.env) {
   if (!tool.condaPackages) return undefined;
-  const key = contentKey([], [...tool.condaPackages, ...getForeignPlatform(tool)]);
+  const target = tool.linuxArch ? [tool.linuxArch, ...Object.values(condaHost)] : [];
+  const key = contentKey([], [...tool.condaPackages, ...target]);
   // micromamba rejects an existing folder as the prefix.
   return join(toolsDirectory(env), `${tool.name}-conda-${key}`, "prefix", "bin");
 }
@@ -171,7 +193,7 @@ export async function ensureBuilt(tool, failures) {
   const go = await findGo();
   if (!go.version) {
     throw new Problem(`Installing ${tool.name} ${tool.version}`, [...failures, `build: ${go.missing}`].join("\n"), [
-      `install it yourself: ${tool.install}`,
+      describeOwnInstall(tool),
       `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager), then run this again to build it from source`,
     ]);
   }
@@ -244,7 +266,7 @@ async function build(tool, directory) {
       } catch (error) {
         throw new Problem(`Building ${part.binary} ${tool.version} with Go`, /** @type {Error} */ (error).message, [
           "if a module could not be fetched: check the network and GOPROXY, then run this again",
-          `install it yourself: ${tool.install}`,
+          describeOwnInstall(tool),
         ]);
       }
     }

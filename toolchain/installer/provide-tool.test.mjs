@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { test } from "node:test";
 import { toolsDirectory } from "./cache.mjs";
+import { ensureHostTool, hostTools } from "./host-programs.mjs";
 import { ensureBuilt, ensureFromConda, ensureTool } from "./provide-tool.mjs";
 import { sendProgressTo } from "./terminal.mjs";
 import { pulumiTool } from "./tools.mjs";
@@ -64,6 +65,34 @@ test("installs a conda-forge tool only once", async (context) => {
   assert.deepEqual(await ensureFromConda(dockerCliTool, env), { folder });
   assert.equal(calls().length, 1);
   assert.match(calls()[0] ?? "", /^create --yes --prefix \S+ --override-channels --channel conda-forge docker-cli=28$/);
+});
+
+test("selects a host's packages for the oldest supported host, and never reuses those for this one", async (context) => {
+  const script = 'mkdir -p "$4/bin"; echo "$CONDA_OVERRIDE_GLIBC $CONDA_OVERRIDE_ARCHSPEC" > "$4/bin/system"';
+  const { env } = withMicromamba(context, script);
+  await ensureFromConda(dockerCliTool, env);
+  for (const [linuxArch, expected] of [
+    ["x64", "2.28 x86_64\n"],
+    ["arm64", "2.28 aarch64\n"],
+  ]) {
+    const { folder = "" } = await ensureFromConda(
+      { ...dockerCliTool, linuxArch },
+      { ...env, CONDA_OVERRIDE_GLIBC: "2.41" },
+    );
+    assert.equal(readFileSync(join(folder, "system"), "utf8"), expected);
+  }
+});
+
+test("a failed download of a monitoring tool names the ways to continue without it", async (context) => {
+  const home = temporaryFolder(context);
+  setVariable(context, "XDG_CACHE_HOME", home);
+  setVariable(context, "PATH", home);
+  context.mock.method(globalThis, "fetch", () => Promise.resolve(new Response("", { status: 404 })));
+  const grafana = hostTools.find(({ name }) => name === "grafana");
+  await assert.rejects(ensureHostTool(grafana, "x64", false), (error) => {
+    assert.match(error.describe(), /install it on the hosts: .*binaries.grafana[^]*remove the role monitoring/);
+    return true;
+  });
 });
 
 test("reuses an installed tool before trying a download", async (context) => {

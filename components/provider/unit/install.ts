@@ -17,7 +17,7 @@ import { runRemote, runRemoteOrThrow, type SshTarget } from "./ssh.ts";
 export interface InstallTarget extends SshTarget {
   installDirectory: string;
   nodeBinary?: string | undefined;
-  /** Undefined for a single node, which gets the Node.js that runs Pulumi if that fits the host. */
+  /** Undefined for a single node. */
   programs?: readonly string[] | undefined;
   gpus?: boolean | undefined;
 }
@@ -70,18 +70,24 @@ export async function prepareUploads(
     toolchain.sendProgressTo({ write: (text) => void log("info", text.trim()), interval: 60_000 });
     const architecture = architectures[machine];
     const uploads: (() => Promise<void>)[] = [];
+    const requireArchitecture = (program: string): "x64" | "arm64" => {
+      if (architecture === undefined) throw new Error(`${target.host}: there is no ${program} for ${machine}`);
+      return architecture;
+    };
     try {
-      if (target.nodeBinary === undefined) {
-        const fits = process.platform === "linux" && (architecture ?? process.arch) === process.arch;
-        if (target.programs === undefined && fits) uploads.push(() => sendNode(target, process.execPath));
-        else if (nodeVersion !== `v${toolchain.hostNodeVersion}`) {
-          const file = await toolchain.ensureNode(toolchain.hostNodeVersion, architecture);
-          uploads.push(() => sendNode(target, file));
-        }
+      if (target.nodeBinary === undefined && nodeVersion !== `v${toolchain.hostNodeVersion}`) {
+        const download = toolchain.ensureNode(toolchain.hostNodeVersion, requireArchitecture("Node.js"));
+        const file = await download.catch(async (error: unknown) => {
+          // A single node needs no other download, so it can be deployed offline. The upload checks that the program runs.
+          if (target.programs !== undefined || process.platform !== "linux" || architecture !== process.arch)
+            throw error;
+          await log("warning", `${(error as Error).message}\n${target.host} gets the Node.js that runs Pulumi instead`);
+          return process.execPath;
+        });
+        uploads.push(() => sendNode(target, file));
       }
       for (const { tool, usesGpus, directory } of programs.filter((_, index) => installed[index] !== "yes")) {
-        if (architecture === undefined) throw new Error(`${target.host}: there is no ${tool.name} for ${machine}`);
-        const folder = await toolchain.ensureHostTool(tool, architecture, usesGpus);
+        const folder = await toolchain.ensureHostTool(tool, requireArchitecture(tool.name), usesGpus);
         uploads.push(prepareDirectory(target, folder, directory, tool.name));
       }
     } catch (error) {
