@@ -57,7 +57,7 @@ const entry = section(
       example: "us-west-2a",
     }),
     sshHost: option(host().optional(), {
-      description: "IP address or name that ssh connects to. Defaults to address.",
+      description: "IP address, name or alias in your SSH config that ssh connects to. Defaults to address.",
       apply: "hot",
       impact: "none",
       example: "a.example.com",

@@ -3,23 +3,30 @@ import * as z from "zod";
 import { duration } from "../kit/duration.ts";
 import { matching } from "../kit/matching.ts";
 import { option } from "../kit/option.ts";
-import { absolutePath, port } from "../kit/string-formats.ts";
+import { absolutePath, homeOrAbsolutePath, port } from "../kit/string-formats.ts";
 
 /** Returns new schemas on each call, because metadata is attached to a schema. */
 export const sshOptions = () => ({
-  sshPort: option(port().default(22), { description: "SSH port of the host.", apply: "hot", impact: "none" }),
-  sshUser: option(z.string().min(1).default("root"), {
-    description: "SSH user. It must be root or have passwordless sudo.",
+  sshPort: option(port().optional(), {
+    description: "SSH port of the host. Defaults to the port in your SSH config, or 22.",
     apply: "hot",
     impact: "none",
+    example: 2222,
   }),
-  identityFile: option(absolutePath().optional(), {
+  sshUser: option(z.string().min(1).optional(), {
+    description:
+      "SSH user. It must be root or have passwordless sudo. Defaults to the first that works of the user in your SSH config, root and your own user.",
+    apply: "hot",
+    impact: "none",
+    example: "deploy",
+  }),
+  identityFile: option(homeOrAbsolutePath().optional(), {
     description: "Path of the SSH private key. If unset, ssh uses its agent and ~/.ssh/config.",
     apply: "hot",
     impact: "none",
-    example: "/home/ada/.ssh/id_ed25519",
+    example: "~/.ssh/id_ed25519",
   }),
-  knownHostsFile: option(absolutePath().optional(), {
+  knownHostsFile: option(homeOrAbsolutePath().optional(), {
     description: "Path of the SSH known_hosts file. Unknown host keys are always rejected.",
     apply: "hot",
     impact: "none",

@@ -18,6 +18,10 @@ const paths = z.registry();
 /** An absolute path on the node's host. */
 export const absolutePath = () => matching(/^\/(?:[^\0]*)$/, "an absolute path").register(paths);
 
+/** A path for a program that expands `~`. */
+export const homeOrAbsolutePath = () =>
+  matching(/^~?\/[^\0]*$/, "an absolute path, or one that starts with ~/").register(paths);
+
 export const isPath = (schema: z.core.$ZodType) => paths.has(unwrap(schema));
 
 /** A timestamp. A date alone means the start of that day in UTC, as in YAML and JavaScript. */

@@ -11,7 +11,8 @@ import { nodeUnit } from "./handler.ts";
 const handler = nodeUnit();
 
 const commands = {
-  ssh: `for command; do :; done
+  ssh: `[ "$1" != -G ] || exit 0
+for command; do :; done
 relocate() { sed "s|/etc/|$HOST_ROOT/etc/|g; s|/opt/|$HOST_ROOT/opt/|g; s|/var/lib/|$HOST_ROOT/var/lib/|g"; }
 printf Welcome; trap 'echo Goodbye' EXIT
 case "$command" in *"sh -eus"*) relocate | sh -c "$command"; exit ;; esac
@@ -34,18 +35,16 @@ beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), "quorumkit-host-"));
   await mkdir(join(root, "bin"));
   for (const [name, script] of Object.entries(commands)) {
-    await writeFile(join(root, "bin", name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    await writeFile(join(root, "bin", name), `#!/bin/sh\nHOST_ROOT=${root}\n${script}\n`, { mode: 0o755 });
   }
   const manifest = { name: "@quorumkit/node-runtime", bin: { "quorumkit-node": "bin/node.js" } };
   await writeFile(join(root, "package.json"), JSON.stringify(manifest));
   await writeFile(join(root, "bin", "node.js"), "");
-  process.env["HOST_ROOT"] = root;
   process.env["PATH"] = `${join(root, "bin")}${delimiter}${before}`;
 });
 
 afterEach(async () => {
   process.env["PATH"] = before;
-  delete process.env["HOST_ROOT"];
   await rm(root, { recursive: true });
 });
 
@@ -98,7 +97,7 @@ test("a delete fails and changes nothing if the owner record or the unit's state
   await writeFile(systemctl, "#!/bin/sh\necho Failed to connect to bus >&2; exit 1\n");
   await assert.rejects(remove(), /Failed to connect to bus\nsystemctl did not report the state/);
   assert.ok(existsSync(join(root, "etc/quorumkit/orders-1/node.yaml")));
-  await writeFile(systemctl, `#!/bin/sh\n${commands.systemctl}\n`);
+  await writeFile(systemctl, `#!/bin/sh\nHOST_ROOT=${root}\n${commands.systemctl}\n`);
   await remove();
   assert.ok(!existsSync(join(root, "active")));
 });
@@ -131,13 +130,8 @@ test("rejects two components that claim the same node on a host", async () => {
   assert.match(await reasons("urn:b"), /^node orders-1 on host.example is also managed by urn:a/);
 });
 
-test("reports a Node.js binary that does not run on the host, and the option that selects another", async (t) => {
-  const originalExecPath = process.execPath;
-  t.after(() => {
-    process.execPath = originalExecPath;
-  });
-  process.execPath = join(root, "foreign");
-  await writeFile(process.execPath, "of another machine");
+test("reports a Node.js binary that does not run on the host, and the option that selects another", async () => {
+  await writeFile(join(root, "bin", "chmod"), "#!/bin/sh\n", { mode: 0o755 });
   const created = handler.create(context(), inputs({ nodeBinary: undefined }));
   await assert.rejects(created, /uploading Node\.js [^]*node_binary/);
   assert.deepEqual(await readdir(join(root, "opt/quorumkit/bin")), []);

@@ -1,6 +1,7 @@
 /** The preflight's rules for a single host. Pure. */
 import type { CheckedHost, PreflightHost } from "./host-facts.ts";
 import { architectures } from "./install.ts";
+import { NoResponseError } from "./ssh-errors.ts";
 
 /** Nodes reject each other's requests, and Pulumi's, at a difference of 5 s. */
 const maxClockOffset = 2_500;
@@ -21,7 +22,8 @@ export function listSpaceNeeds(
 
 export function listHostProblems({ host, facts, error }: CheckedHost): string[] {
   if (facts === undefined) {
-    return [`${error?.message ?? ""}\nIf the host is lost, replace it in target.hosts.list.`];
+    const advice = error instanceof NoResponseError ? "\nIf the host is lost, replace it in target.hosts.list." : "";
+    return [`${error?.message ?? ""}${advice}`];
   }
   const { architecture, missing, freeBytes, busyPorts, clockOffset, needsUpload } = facts;
   const toMebibytes = (bytes: number): string => `${Math.floor(bytes / mebibyte)} MiB`;

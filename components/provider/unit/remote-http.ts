@@ -10,7 +10,8 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import type { JsonResponse } from "@quorumkit/schema/internal/node-api/transport.ts";
 import * as z from "zod";
 import { fetchReadinessWith, type ReadyResponse } from "../node/ready.ts";
-import { buildSshArguments, type SshTarget, startRemote, UnreachableError } from "./ssh.ts";
+import type { Login } from "./ssh-login.ts";
+import { getLogin, type SshTarget, startRemote, UnreachableError } from "./ssh.ts";
 
 export interface SshAccess extends SshTarget {
   /** The path of Node.js on the host. */
@@ -62,16 +63,16 @@ interface Relay {
 /** Waiting for a node means polling, so each host has one relay. It ends with this process, which it does not keep alive. */
 const relays = new Map<string, Relay>();
 
-function startRelay(access: SshAccess, script: string, key: string): Relay {
+function startRelay(login: Login, script: string, key: string): Relay {
   const lines = new PassThrough();
-  const { ssh, exited } = startRemote(access, script, { stdout: (text) => lines.write(text), stderr: () => undefined });
+  const { ssh, exited } = startRemote(login, script, { stdout: (text) => lines.write(text), stderr: () => undefined });
   const results = new EventEmitter().setMaxListeners(0).on("error", () => undefined);
   const relay = { ssh, results };
   const end = (): void => {
     if (relays.get(key) === relay) relays.delete(key);
     results.emit(
       "error",
-      new UnreachableError(`a request could not be sent over SSH from ${access.host}. Run the update again`),
+      new UnreachableError(`a request could not be sent over SSH from ${login.description}. Run the update again`),
     );
   };
   exited.catch(end);
@@ -92,8 +93,11 @@ export async function requestOverSsh(
   { path, method, body, token, timeoutMilliseconds: timeout, signal }: RemoteRequest,
 ): Promise<JsonResponse> {
   const script = `node=${shellQuote(access.node)}; [ -x "$node" ] || node=$(${findRunningNode}); exec "$node" -e ${shellQuote(program)}`;
-  const key = buildSshArguments(access, script).join(" ");
-  const { ssh, results } = relays.get(key) ?? startRelay(access, script, key);
+  const login = await getLogin(access).catch((error: unknown) => {
+    throw new UnreachableError((error as Error).message, { cause: error });
+  });
+  const key = [...login.args, script].join(" ");
+  const { ssh, results } = relays.get(key) ?? startRelay(login, script, key);
   const id = randomUUID();
   const headers = { authorization: token && `Bearer ${token}`, "content-type": body && "application/json" };
   ssh.stdin?.write(`${JSON.stringify({ id, url: address + path, method, headers, body, timeout })}\n`);

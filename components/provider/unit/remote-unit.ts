@@ -6,7 +6,7 @@ import type { Context } from "../core/handler.ts";
 import { createOwnerRecord, isOwnedBy, ownerFile, parseOwner } from "../core/ownership.ts";
 import { requireDedicatedDirectory } from "../node/data-directory.ts";
 import { type InstallTarget, removeUnusedPrograms } from "./install.ts";
-import { runRemote, runRemoteOrThrow, type SshTarget, UnreachableError } from "./ssh.ts";
+import { getLogin, runRemote, runRemoteOrThrow, type SshTarget, UnreachableError } from "./ssh.ts";
 import { formatIfActive } from "./unit-state.ts";
 
 export interface RemoteState {
@@ -150,7 +150,8 @@ export async function removeUnit(
   fileNames: readonly string[],
   data?: string,
 ): Promise<void> {
-  if (data !== undefined) requireDedicatedDirectory(data, [`/home/${target.sshUser}`, target.installDirectory]);
+  const { user } = await getLogin(target);
+  if (data !== undefined) requireDedicatedDirectory(data, [`/home/${user}`, target.installDirectory]);
   const [unit, directory] = [shellQuote(unitName(name)), unitConfigDirectory(name)];
   const files = [getUnitFile(name), ...[ownerFile, ...fileNames].map((file) => join(directory, file))];
   const script = [

@@ -61,7 +61,16 @@ export class NodeProcess extends KitResource {
 /** Arguments of {@link NodeUnit}. */
 export type NodeUnitArgs = ResourceArgs<
   typeof nodeUnitInputs,
-  "sshHost" | "jumpHost" | "identityFile" | "knownHostsFile" | "secretConfig" | "files" | "nodeBinary" | "runtime"
+  | "sshHost"
+  | "sshPort"
+  | "sshUser"
+  | "jumpHost"
+  | "identityFile"
+  | "knownHostsFile"
+  | "secretConfig"
+  | "files"
+  | "nodeBinary"
+  | "runtime"
 >;
 
 /**

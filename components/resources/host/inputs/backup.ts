@@ -20,8 +20,8 @@ export const memberStorageSchema = defineInputs({
   ssh: z
     .object({
       host: z.string(),
-      sshPort: z.int(),
-      sshUser: z.string(),
+      sshPort: z.int().optional(),
+      sshUser: z.string().optional(),
       identityFile: z.string().optional(),
       knownHostsFile: z.string().optional(),
       /** The path of Node.js on that host. */

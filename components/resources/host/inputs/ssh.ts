@@ -2,19 +2,21 @@
 import * as z from "zod";
 import { absolutePathInput } from "./common.ts";
 
+const localPathInput = z.string().regex(/^~?\//, "must be an absolute path, or start with ~/");
+
 export const sshInputs = {
   /** The host. Together with a name it identifies a unit. */
   host: z.string().min(1),
   /** The name that ssh connects to. Default: `host`. */
   sshHost: z.string().min(1).optional(),
-  /** The SSH port. Default: 22. */
-  sshPort: z.int().default(22),
-  /** The SSH user: root, or a user with passwordless sudo. Default: `root`. */
-  sshUser: z.string().min(1).default("root"),
+  /** The SSH port. Default: that of the SSH config, or 22. */
+  sshPort: z.int().optional(),
+  /** The SSH user: root, or a user with passwordless sudo. Default: the first that works of the SSH config's user, root and the local user. */
+  sshUser: z.string().min(1).optional(),
   /** Private key file. Default: ssh's default. */
-  identityFile: absolutePathInput.optional(),
+  identityFile: localPathInput.optional(),
   /** Known hosts file. Unknown host keys are always rejected. Default: ssh's default. */
-  knownHostsFile: absolutePathInput.optional(),
+  knownHostsFile: localPathInput.optional(),
   /** The host through which ssh connects, as `[user@]host[:port]`. Default: none. */
   jumpHost: z.string().min(1).optional(),
 };
