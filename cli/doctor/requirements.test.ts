@@ -51,7 +51,7 @@ test("containers need Docker, and remote nodes need no resources on this host", 
   assert.ok(compose.docker?.images.includes(defaultImages.node));
   assert.ok(compose.ports.some(({ option }) => option === "load_balancer.http_port"));
   const unit = await needs("target: { single_node: { run_on: systemd, systemd: { host: orders.example.com } } }");
-  assert.deepEqual([unit.ssh, unit.ports, unit.resources], ["root@orders.example.com", [], undefined]);
+  assert.deepEqual([unit.ssh, unit.ports, unit.resources], ["orders.example.com", [], undefined]);
   const kubernetes = await needs("members: 3, target: { kind: kubernetes, kubernetes: { context: mine } }");
   assert.deepEqual([kubernetes.kubernetes, kubernetes.resources], [{ context: "mine" }, undefined]);
 });

@@ -61,7 +61,7 @@ export function getRequirements(plan: TargetPlan): HostRequirements {
       : undefined,
     ssh:
       runOn === "systemd"
-        ? `${singleNode.systemd.sshUser}@${singleNode.systemd.host}`
+        ? singleNode.systemd.host
         : kind === "hosts"
           ? hosts.list.map(({ address }) => address).join(", ")
           : undefined,

@@ -6,7 +6,13 @@ import {
   unitConfigDirectory,
   unitName,
 } from "@quorumkit/components/internal/plan/systemd-unit.ts";
-import { runRemoteOrThrow, startRemote, UnreachableError } from "@quorumkit/components/internal/provider/unit/ssh.ts";
+import { NoResponseError } from "@quorumkit/components/internal/provider/unit/ssh-errors.ts";
+import {
+  getLogin,
+  runRemoteOrThrow,
+  startRemote,
+  UnreachableError,
+} from "@quorumkit/components/internal/provider/unit/ssh.ts";
 import { formatIfActive } from "@quorumkit/components/internal/provider/unit/unit-state.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
 import type { HostsCluster } from "./stack-state.ts";
@@ -26,8 +32,10 @@ export function hostsPlatform({ nodes, leaving }: HostsCluster, { signal }: Wait
 
   const requireUnit = async (member: string): Promise<true> => {
     await run(member, "checking", `${systemctl(member, "cat")} >/dev/null`).catch((error: unknown) => {
+      const cause =
+        error instanceof NoResponseError ? "is lost, replace it in target.hosts.list and" : "lacks the unit,";
       const fix =
-        "If the host is lost, replace it in target.hosts.list. Then run `pulumi up`, and this command again. " +
+        `If the host ${cause} run \`pulumi up\`. Then run this command again. ` +
         "Without a quorum that update fails after it has installed the member.";
       throw new Error(`${(error as Error).message}\n${fix}`, { cause: error });
     });
@@ -46,7 +54,8 @@ export function hostsPlatform({ nodes, leaving }: HostsCluster, { signal }: Wait
       "--config",
       `${directory}/${configFileName}`,
     ];
-    const { ssh, exited } = startRemote(getHost(member), words.map(shellQuote).join(" "), output, { signal });
+    const login = await getLogin(getHost(member));
+    const { ssh, exited } = startRemote(login, words.map(shellQuote).join(" "), output, { signal });
     ssh.stdin.end();
     return exited;
   };

@@ -63,13 +63,14 @@ export function formatMonitoringTunnel({ spec, hosts }: HostClusterPlan): string
   } = getSshTarget(spec, host);
   const { prometheus, alertmanager, grafana } = host.units;
   const ports = [prometheus, alertmanager, grafana].flatMap((unit) => unit?.ports ?? []);
+  const user = sshUser === undefined ? "" : `${sshUser}@`;
   const words = [
     ...["ssh", "-N", ...ports.flatMap(({ port }) => ["-L", `${port}:127.0.0.1:${port}`])],
-    ...(sshPort === 22 ? [] : ["-p", String(sshPort)]),
+    ...(sshPort === undefined ? [] : ["-p", String(sshPort)]),
     ...(identityFile === undefined ? [] : ["-i", identityFile]),
     ...(knownHostsFile === undefined ? [] : ["-o", `UserKnownHostsFile=${knownHostsFile}`]),
-    ...(jumpHost === undefined ? [] : ["-J", jumpHost.includes("@") ? jumpHost : `${sshUser}@${jumpHost}`]),
-    `${sshUser}@${sshHost}`,
+    ...(jumpHost === undefined ? [] : ["-J", jumpHost.includes("@") ? jumpHost : user + jumpHost]),
+    user + sshHost,
   ];
   return words.map(shellQuote).join(" ");
 }

@@ -173,8 +173,8 @@ function getUnitArgs(context: SingleNodeContext, config: Config): NodeUnitArgs {
   const systemd = context.plan.apply(({ spec }) => spec.target.singleNode.systemd);
   const args: NodeUnitArgs = {
     host: systemd.host,
-    sshPort: systemd.sshPort,
-    sshUser: systemd.sshUser,
+    sshPort: systemd.apply(({ sshPort }) => sshPort),
+    sshUser: systemd.apply(({ sshUser }) => sshUser),
     identityFile: systemd.apply(({ identityFile }) => identityFile),
     knownHostsFile: systemd.apply(({ knownHostsFile }) => knownHostsFile),
     ...config,

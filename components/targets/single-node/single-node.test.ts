@@ -388,7 +388,6 @@ describe("a systemd unit", () => {
     assert.equal((config as { api: { host: string } }).api.host, "0.0.0.0");
     assert.deepEqual(inputs, {
       host: "10.1.2.3",
-      sshPort: 22,
       sshUser: "admin",
       serviceUser: "quorumkit",
       installDirectory: "/opt/quorumkit",

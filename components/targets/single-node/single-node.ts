@@ -151,9 +151,10 @@ function getConnectHost({ spec }: SingleNodePlan): string | undefined {
 /** Returns the ssh command for a remote node that listens only on loopback, or undefined for other nodes. */
 function getSshCommand({ spec }: SingleNodePlan): string | undefined {
   const { runOn, systemd } = spec.target.singleNode;
-  return runOn === "systemd" && isLoopback(spec.api.host)
-    ? `ssh -p ${systemd.sshPort} ${shellQuote(`${systemd.sshUser}@${systemd.host}`)}`
-    : undefined;
+  if (runOn !== "systemd" || !isLoopback(spec.api.host)) return undefined;
+  const { host = "", sshPort, sshUser } = systemd;
+  const destination = shellQuote(sshUser === undefined ? host : `${sshUser}@${host}`);
+  return sshPort === undefined ? `ssh ${destination}` : `ssh -p ${sshPort} ${destination}`;
 }
 
 function isLoopback(host: string): boolean {
