@@ -74,6 +74,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   engine?: EngineSpec;
   /** The distributed server that the members run together. */
   clusterEngine?: ClusterEngineSpec;
+  /** The oldest glibc that its native addons run with. */
+  minimumGlibc?: string;
   /** The volumes of each member, in addition to its data volume and those of its engine. */
   volumes?: readonly VolumeSpec[];
   /** The S3 bucket that its nodes use, if any, so that network policies allow it. The endpoint defaults to that of AWS. */

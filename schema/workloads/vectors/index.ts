@@ -16,6 +16,8 @@ export const vectorsWorkload: TypedWorkload<typeof shape> = {
   ...shape,
   data,
   clusterEngine: weaviate,
+  // The prebuilt usearch addon needs it.
+  minimumGlibc: "2.34",
   routes,
   rules,
   optionUse,
