@@ -19,6 +19,10 @@ export function describeHost({ name, host }: PreflightHost): string {
   return `host ${name} (${host})`;
 }
 
+export function describeHosts(hosts: readonly PreflightHost[]): string {
+  return hosts.map(describeHost).join(", ");
+}
+
 export interface HostFacts {
   /** As `uname -m` prints it. */
   architecture: string;
@@ -26,6 +30,8 @@ export interface HostFacts {
   machineId: string;
   /** Identifies the running system. It differs between clones, and changes with a reboot. */
   instance: string;
+  /** The version of its glibc. Undefined if it has a different C library. */
+  glibc: string | undefined;
   /** The required commands and files that it lacks. */
   missing: string[];
   /** Whether a program has yet to be uploaded. */
@@ -48,6 +54,11 @@ export interface CheckedHost {
   error?: Error;
 }
 
+/** Whether the host is known to have neither a running member nor its data. */
+export function isEmpty({ facts }: CheckedHost): boolean {
+  return facts !== undefined && !facts.hasData && !facts.runsMember;
+}
+
 const commands = ["systemctl", "useradd", "runuser", "flock", "tar", "gzip", "sha256sum", "base64", "find"];
 
 /** @throws if the host cannot be reached */
@@ -66,6 +77,7 @@ export async function readHostFacts(host: PreflightHost, paths: readonly string[
     "echo machine-id $(cat /etc/machine-id)",
     // Containers share the boot ID of their kernel.
     "echo instance $(cat /etc/machine-id /proc/sys/kernel/random/boot_id; readlink /proc/self/ns/net)",
+    "getconf GNU_LIBC_VERSION",
     "[ -d /run/systemd/system ] || echo missing systemd",
     each(commands, `command -v "$x" >/dev/null || echo "missing $x"`),
     each(requires, `[ -e "$x" ] || echo "missing $x"`),
@@ -102,6 +114,7 @@ export function parseHostFacts(output: string, paths: readonly string[]): Omit<H
     architecture: select("architecture").join(),
     machineId: select("machine-id").join(),
     instance: select("instance").join(),
+    glibc: select("glibc")[0]?.[0],
     missing: select("missing").map((words) => words.join(" ")),
     needsUpload: select("upload").length > 0,
     freeBytes: Object.fromEntries(freeBytes),

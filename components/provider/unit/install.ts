@@ -26,7 +26,7 @@ export interface InstallTarget extends SshTarget {
 export const architectures: Readonly<Record<string, "x64" | "arm64">> = { x86_64: "x64", aarch64: "arm64" };
 
 /** Imported lazily, because most provider runs install nothing. */
-async function loadToolchain() {
+export async function loadToolchain() {
   const scripts = await import("@quorumkit/toolchain/installer/scripts.ts");
   return { ...scripts, ...(await scripts.load("host-programs.mjs")) };
 }

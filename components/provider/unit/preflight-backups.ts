@@ -3,7 +3,7 @@ import type * as z from "zod";
 import type { hostPreflightInputs } from "../../resources/host/inputs/units.ts";
 import type { Context } from "../core/handler.ts";
 import { findOutdatedDirectories, findSharingProblem, type SharingProblem } from "./backup-directories.ts";
-import { describeHost, isSameHost, type PreflightHost } from "./host-facts.ts";
+import { describeHost, describeHosts, isSameHost, type PreflightHost } from "./host-facts.ts";
 
 type Inputs = z.output<typeof hostPreflightInputs>;
 
@@ -78,8 +78,4 @@ async function checkRestoreSource(
       `which is missing on ${describeHosts(outdated.hosts)}. Fix: move the directory aside there, and copy that of ` +
       `host ${host.name} to every member's host. Do not merge them, because each has its own encryption key`,
   ];
-}
-
-function describeHosts(hosts: readonly PreflightHost[]): string {
-  return hosts.map(describeHost).join(", ");
 }

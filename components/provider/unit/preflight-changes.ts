@@ -1,7 +1,22 @@
 /** The preflight's rules that compare the hosts with each other, and with those of the previous update. Pure. */
-import { type CheckedHost, describeHost } from "./host-facts.ts";
+import {
+  type CheckedHost,
+  describeHost,
+  describeHosts,
+  isEmpty,
+  isSameHost,
+  type PreflightHost,
+} from "./host-facts.ts";
+
+export interface Findings {
+  /** The reasons to reject the update. */
+  problems?: string[];
+  warnings?: string[];
+}
 
 export interface HostChange {
+  /** The hosts of the previous update. */
+  before: readonly PreflightHost[];
   current: readonly CheckedHost[];
   /** The members' hosts that have left the list, or whose name has a new address. */
   former: readonly CheckedHost[];
@@ -10,7 +25,59 @@ export interface HostChange {
 }
 
 function listHosts(hosts: readonly CheckedHost[]): string {
-  return hosts.map(({ host }) => describeHost(host)).join(", ");
+  return describeHosts(hosts.map(({ host }) => host));
+}
+
+/** A fault that the cluster already has must not block its upgrade or repair. */
+function report(message: string, isDeployed: boolean): Findings {
+  return isDeployed ? { warnings: [message] } : { problems: [message] };
+}
+
+function stays({ host }: CheckedHost, { before }: HostChange): boolean {
+  return before.some((old) => isSameHost(host, old));
+}
+
+export function checkDistinctMachines(change: HostChange): Findings[] {
+  const machines = Map.groupBy(
+    change.current.filter(({ facts }) => facts),
+    ({ facts }) => facts?.instance,
+  );
+  return [...machines.values()]
+    .filter((hosts) => hosts.length > 1)
+    .map((hosts) =>
+      report(
+        `${listHosts(hosts)} are the same machine. Fix: list each machine once, and check ssh_host and your SSH config`,
+        hosts.every((each) => stays(each, change)),
+      ),
+    );
+}
+
+/** @param minimum the version that every host needs */
+export function checkGlibc(change: HostChange, minimum: string): Findings[] {
+  return change.current.flatMap((each) => {
+    if (each.facts === undefined) return [];
+    const found = each.facts.glibc;
+    const needed = each.host.minimumGlibc ?? minimum;
+    if (found !== undefined && found.localeCompare(needed, "en", { numeric: true }) >= 0) return [];
+    const message =
+      `${describeHost(each.host)}: it has ${found === undefined ? "no glibc" : `glibc ${found}`}, but needs glibc ${needed} or later. ` +
+      "Fix: install a distribution that docs/versions.md lists";
+    return report(message, stays(each, change));
+  });
+}
+
+/** It only warns, because `recover quorum` needs the units that the update installs. */
+export function checkQuorum({ before, current, former, keepsData }: HostChange): Findings {
+  const members = before.filter(({ member }) => member);
+  const lost = [...current, ...former].filter(
+    (each) => members.some((old) => isSameHost(each.host, old)) && (each.facts === undefined || isEmpty(each)),
+  );
+  if (!keepsData || 2 * lost.length < members.length) return {};
+  const warning =
+    `${lost.length} of ${members.length} members are unreachable or have no data: ${listHosts(lost)}. ` +
+    "If the cluster has lost its quorum, this update installs the members and then fails. " +
+    "Fix: after that, run `npx quorumkit recover quorum`, and update again (docs/runbooks/procedures/quorum-lost.md)";
+  return { warnings: [warning] };
 }
 
 /** Rejects a change of the members' hosts that would leave their data behind. */

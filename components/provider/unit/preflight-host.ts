@@ -1,5 +1,5 @@
 /** The preflight's rules for a single host. Pure. */
-import type { CheckedHost, PreflightHost } from "./host-facts.ts";
+import type { CheckedHost, HostFacts, PreflightHost } from "./host-facts.ts";
 import { architectures } from "./install.ts";
 import { NoResponseError } from "./ssh-errors.ts";
 
@@ -20,18 +20,31 @@ export function listSpaceNeeds(
   ]);
 }
 
-export function listHostProblems({ host, facts, error }: CheckedHost): string[] {
+function isBusy({ port, udp }: PreflightHost["ports"][number], { busyPorts }: HostFacts): boolean {
+  return busyPorts.includes(`tcp/${port}`) || (udp && busyPorts.includes(`udp/${port}`));
+}
+
+/** @param former the hosts that leave, whose units may still have the ports */
+export function listHostProblems({ host, facts, error }: CheckedHost, former: readonly CheckedHost[]): string[] {
   if (facts === undefined) {
     const advice = error instanceof NoResponseError ? "\nIf the host is lost, replace it in target.hosts.list." : "";
     return [`${error?.message ?? ""}${advice}`];
   }
-  const { architecture, missing, freeBytes, busyPorts, clockOffset, needsUpload } = facts;
+  const { architecture, missing, freeBytes, clockOffset, needsUpload } = facts;
   const toMebibytes = (bytes: number): string => `${Math.floor(bytes / mebibyte)} MiB`;
   const problems = missing.map((what) => `${what} is missing. Fix: install or create it on the host`);
   if (!(architecture in architectures))
     problems.push(`its architecture is ${architecture}, but it must be x86_64 or aarch64`);
-  for (const { port, udp, option } of host.ports) {
-    if (!busyPorts.includes(`tcp/${port}`) && !(udp && busyPorts.includes(`udp/${port}`))) continue;
+  const busy = host.ports.filter((port) => isBusy(port, facts));
+  const renamed = former.find((old) => old.host.name !== host.name && old.facts?.instance === facts.instance);
+  const foreign = busy.filter((port) => isBusy(port, renamed?.facts ?? facts));
+  if (renamed !== undefined && foreign.length < busy.length) {
+    problems.push(
+      `it still runs its node under the name ${renamed.host.name}, and a host cannot be renamed in place. ` +
+        "Fix: restore that name, or give the new name to a different machine",
+    );
+  }
+  for (const { port, option } of foreign) {
     problems.push(`port ${port} is already in use. Fix: stop the process that uses it, or change ${option}`);
   }
   for (const [path, needed] of listSpaceNeeds(host, needsUpload)) {

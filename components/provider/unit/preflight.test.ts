@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type HostFacts, parseHostFacts, type readHostFacts } from "./host-facts.ts";
+import type { findBlockedPorts } from "./peer-ports.ts";
 import { hostPreflight } from "./preflight.ts";
+import { NoResponseError } from "./ssh-errors.ts";
 
 const context = { urn: "urn:preflight", log: () => Promise.resolve(), signal: new AbortController().signal };
 
@@ -18,18 +20,20 @@ function toInputs(hosts: string, more: object = {}) {
 
 const running = { hasData: true, runsMember: true };
 
-/** By address. A host that is not among them is empty. */
-type HostStates = Record<string, Partial<HostFacts> | "dead">;
+/** By address, or by `name@address`. A host that is not among them is empty. */
+type HostStates = Record<string, (Partial<HostFacts> & { isBlocked?: true }) | "dead" | "denied">;
 
 function createPreflight(states: HostStates) {
-  const readFacts: typeof readHostFacts = ({ host }, paths) => {
-    const state = states[host];
-    if (state === "dead") return Promise.reject(new Error("No route to host"));
+  const readFacts: typeof readHostFacts = ({ name, host }, paths) => {
+    const state = states[`${name}@${host}`] ?? states[host];
+    if (state === "dead") return Promise.reject(new NoResponseError("No route to host"));
+    if (state === "denied") return Promise.reject(new Error("sudo: a password is required"));
     const freeBytes = Object.fromEntries(paths.map((path) => [path, 2 ** 40]));
     const empty = {
       architecture: "aarch64",
       machineId: `id-${host}`,
       instance: host,
+      glibc: "2.28",
       missing: [],
       needsUpload: true,
       busyPorts: [],
@@ -38,12 +42,25 @@ function createPreflight(states: HostStates) {
     };
     return Promise.resolve({ ...empty, freeBytes, clockOffset: 0, ...state });
   };
-  return hostPreflight(new Map(), readFacts, () => Promise.resolve([]));
+  const findBlocked: typeof findBlockedPorts = (_cluster, routes) => {
+    const blocked = routes.filter(({ to }) => Object.hasOwn(Object(states[to.host]) as object, "isBlocked"));
+    return Promise.resolve(blocked.map((route) => ({ ...route, port: 2380, cause: "Connection timed out" })));
+  };
+  return hostPreflight(new Map(), readFacts, () => Promise.resolve([]), findBlocked);
 }
 
 async function check(before: string, after: string, states: HostStates, more?: object) {
   const failures = await createPreflight(states).check?.(context, toInputs(before), toInputs(after, more));
   return (failures ?? []).map(({ reason }) => reason).join("\n");
+}
+
+/** Returns the problems and the warnings, each with its severity. An empty `before` is a new stack. */
+async function report(before: string, after: string, states: HostStates): Promise<string> {
+  const lines: string[] = [];
+  const log = (severity: string, message: string) => Promise.resolve(void lines.push(`${severity}: ${message}`));
+  const olds = before === "" ? undefined : toInputs(before);
+  const failures = await createPreflight(states).check?.({ ...context, log }, olds, toInputs(after));
+  return [...lines, ...(failures ?? []).map(({ reason }) => `error: ${reason}`)].join("\n");
 }
 
 const three = "a@1 b@2 c@3";
@@ -62,6 +79,54 @@ test("reports every problem with its host", async () => {
   ])
     assert.match(reasons, expected);
   assert.match(reasons, /^host c \(3\): tar is missing[^]*^host c \(3\): the disk of \/data/m);
+});
+
+test("suggests replacing only a host that does not respond", async () => {
+  assert.match(await report("", three, { 1: "dead" }), /If the host is lost, replace it/);
+  assert.equal(await report("", three, { 1: "denied" }), "error: host a (1): sudo: a password is required");
+});
+
+test("rejects one machine under two addresses and an old glibc, but only warns if they are deployed", async () => {
+  const alias = { 3: { instance: "1" } };
+  assert.match(await report("", three, alias), /^error: host a \(1\), host c \(3\) are the same machine/);
+  assert.match(await report(three, three, alias), /^warning: .*same machine.*$/);
+  assert.equal(await report("", three, { 3: { machineId: "id-1" } }), "", "clones are different machines");
+  const old = { 1: { glibc: "2.9" }, 2: { glibc: undefined }, 3: { glibc: "2.100" } };
+  assert.match(
+    await report("", three, old),
+    /^error: host a .* glibc 2.9, but needs glibc 2.28.*\nerror: host b .* no glibc.*$/,
+  );
+  assert.doesNotMatch(await report(three, three, old), /error/);
+});
+
+test("a renamed host gets one error, unless a different process has the port", async () => {
+  const busy = { ...running, busyPorts: ["tcp/8382"] };
+  const rename = (states: HostStates) => report(three, "a@1 b@2 d@3", { 1: running, 2: running, ...states });
+  assert.match(await rename({ 3: running, "d@3": busy }), /^error: host d \(3\): .*under the name c.*$/);
+  assert.match(await rename({ 3: busy }), /^error: host d \(3\): port 8382 is already in use.*$/);
+});
+
+test("names `recover quorum` if most members are lost, and lets the update install them", async () => {
+  assert.match(
+    await report(three, three, { 1: running }),
+    /^warning: 2 of 3 .*host b \(2\), host c.*recover quorum.*$/,
+  );
+  assert.match(await report(three, "a@1 b@2 d@4", { 1: running, 3: "dead" }), /^warning: 2 of 3/);
+  assert.equal(await report(three, three, { 1: running, 2: running }), "");
+  assert.equal(await report("a@1", three, { 1: running }), "");
+});
+
+test("a blocked peer port rejects a new cluster or member, but neither a repair nor another update", async () => {
+  const blocked = { isBlocked: true } as const;
+  assert.match(
+    await report("", three, { 3: blocked }),
+    /^error: host c \(3\): TCP port 2380 .* from host a \(1\), host b/,
+  );
+  const replace = (old: HostStates[string]) =>
+    report(three, "a@1 b@2 d@4", { 1: running, 2: running, 3: old, 4: blocked });
+  assert.match(await replace(running), /^error: host d \(4\): TCP port 2380/);
+  assert.match(await replace("dead"), /^warning: host d \(4\): TCP port 2380.*$/);
+  assert.equal(await report(three, three, { 1: running, 2: running, 3: { ...running, ...blocked } }), "");
 });
 
 test("one dead member may move, and any number of members may be replaced under new names", async () => {

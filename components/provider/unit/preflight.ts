@@ -6,11 +6,20 @@ import { createHandler } from "../core/create-handler.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { pickPreviousInputs, readInputs } from "../core/inputs.ts";
 import { type CheckedHost, describeHost, isSameHost, type PreflightHost, type readHostFacts } from "./host-facts.ts";
-import { prepareUploads } from "./install.ts";
+import { loadToolchain, prepareUploads } from "./install.ts";
 import { admitOnLeavingHost } from "./leaving-hosts.ts";
+import { findBlockedPorts } from "./peer-ports.ts";
 import { checkBackupDirectories } from "./preflight-backups.ts";
-import { checkMoves } from "./preflight-changes.ts";
+import {
+  checkDistinctMachines,
+  checkGlibc,
+  checkMoves,
+  checkQuorum,
+  type Findings,
+  type HostChange,
+} from "./preflight-changes.ts";
 import { listHostProblems, listSpaceNeeds } from "./preflight-host.ts";
+import { checkPeerPorts } from "./preflight-ports.ts";
 import type { ListedHosts } from "./remote-unit.ts";
 
 /** The provider computes `machineIds`. It is an input as well as an output, because a check gets no outputs. */
@@ -22,6 +31,7 @@ export function hostPreflight(
   listed: ListedHosts,
   readFacts: typeof readHostFacts,
   download = prepareUploads,
+  findBlocked = findBlockedPorts,
 ): Handler {
   /** From the check of each resource to the completion of its inputs. */
   const computedInputs = new Map<string, Pick<Inputs, "machineIds">>();
@@ -53,25 +63,23 @@ export function hostPreflight(
       const { cluster, hosts } = inputs;
       listed.set(cluster, [...(listed.get(cluster) ?? []), ...hosts.map(({ host }) => host)]);
       const before = olds === undefined ? undefined : readInputs(inputSchema, olds);
-      const members = (before?.hosts ?? []).filter(({ member }) => member);
-      const leaving = members.filter((old) => !hosts.some((host) => isSameHost(host, old)));
-      const check = (host: PreflightHost): Promise<CheckedHost> =>
-        readFacts(host, [...listSpaceNeeds(host).keys()]).then(
-          (facts) => ({ host, facts }),
-          (error: unknown) => ({ host, error: error as Error }),
-        );
-      const [current, former] = await Promise.all([Promise.all(hosts.map(check)), Promise.all(leaving.map(check))]);
+      const { current, former } = await inspectHosts(hosts, before?.hosts ?? [], readFacts);
       computedInputs.set(urn, { machineIds: getMachineIds(current) });
       const problems = current.flatMap((each) =>
-        listHostProblems(each).map((text) => `${describeHost(each.host)}: ${text}`),
+        listHostProblems(each, former).map((text) => `${describeHost(each.host)}: ${text}`),
       );
-      // A host that returns to the list may still have the files of a removed member.
-      const keepsData = current.some(
-        ({ host, facts }) => facts?.hasData === true && members.some((old) => isSameHost(host, old)),
-      );
+      const add = async (...findings: Findings[]): Promise<void> => {
+        problems.push(...findings.flatMap((each) => each.problems ?? []));
+        for (const warning of findings.flatMap((each) => each.warnings ?? [])) await log("warning", warning);
+      };
+      const change = toChange(before?.hosts ?? [], current, former);
+      await add(...checkDistinctMachines(change), ...checkGlibc(change, (await loadToolchain()).hostGlibcVersion));
       if (problems.length === 0) {
-        problems.push(...checkMoves({ current, former, keepsData }, inputs.restores));
-        problems.push(...(await checkBackupDirectories({ before, inputs, keepsData }, { log })));
+        problems.push(...checkMoves(change, inputs.restores));
+        problems.push(...(await checkBackupDirectories({ before, inputs, keepsData: change.keepsData }, { log })));
+      }
+      if (problems.length === 0) {
+        await add(checkQuorum(change), await checkPeerPorts(change, (routes) => findBlocked(cluster, routes)));
       }
       // Pulumi would print the value of a known property, which is the entire list.
       return problems.map((reason) => ({ property: "hosts[]", reason }));
@@ -89,6 +97,32 @@ export function hostPreflight(
 
     update: prepareHosts,
   });
+}
+
+/** Of the hosts that leave, it inspects the members, and those whose address stays in the list. */
+async function inspectHosts(
+  hosts: readonly PreflightHost[],
+  before: readonly PreflightHost[],
+  readFacts: typeof readHostFacts,
+) {
+  const leaving = before
+    .filter((old) => !hosts.some((host) => isSameHost(host, old)))
+    .filter((old) => old.member !== undefined || hosts.some(({ host }) => host === old.host));
+  const inspect = (host: PreflightHost): Promise<CheckedHost> =>
+    readFacts(host, [...listSpaceNeeds(host).keys()]).then(
+      (facts) => ({ host, facts }),
+      (error: unknown) => ({ host, error: error as Error }),
+    );
+  const [current, former] = await Promise.all([Promise.all(hosts.map(inspect)), Promise.all(leaving.map(inspect))]);
+  return { current, former };
+}
+
+function toChange(before: readonly PreflightHost[], current: CheckedHost[], former: CheckedHost[]): HostChange {
+  // A host that returns to the list may still have the files of a removed member.
+  const keepsData = current.some(
+    ({ host, facts }) => facts?.hasData === true && before.some((old) => old.member && isSameHost(host, old)),
+  );
+  return { before, current, former: former.filter(({ host }) => host.member), keepsData };
 }
 
 function getMachineIds(hosts: readonly CheckedHost[]): Record<string, string> {

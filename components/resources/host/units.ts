@@ -7,9 +7,9 @@ import { createGetter, createInstanceCheck, type Get, KitResource, type Resource
 export type HostPreflightArgs = ResourceArgs<typeof hostPreflightInputs, "backupDirectory" | "restoreDirectory">;
 
 /**
- * Checks SSH access, ports, disk space and clocks of all hosts in every preview and update, and rejects a change of hosts that
- * would leave the data behind. A temporary file proves that the members share their backup directories. Its only lasting change is
- * to open the firewalls of leaving hosts to the listed ones.
+ * Checks SSH access, glibc, ports, disk space and clocks of all hosts in every preview and update, and rejects a change of hosts
+ * that would leave the data behind. A temporary file proves that the members share their backup directories, and temporary listeners
+ * that they reach each other. Its only lasting change is to open the firewalls of leaving hosts to the listed ones.
  */
 export class HostPreflight extends KitResource {
   static readonly __pulumiType = "quorumkit:host:HostPreflight";

@@ -1,11 +1,13 @@
 /** Places the nodes of a cluster on its hosts. Pure. */
 import { isIP } from "node:net";
-import { checksumOf, type ClusterSpec, type NodeConfig } from "@quorumkit/schema";
+import { checksumOf, type ClusterSpec, isLoopback, type NodeConfig } from "@quorumkit/schema";
 import type { HostRole } from "@quorumkit/schema/internal/concerns/hosts.ts";
 import { version } from "@quorumkit/schema/internal/version.ts";
+import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { backupPasswordFile } from "../../plan/backups.ts";
 import { getClusterCredentialFiles } from "../../plan/clustered.ts";
 import type { Placement } from "../../plan/derive.ts";
+import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { findManagedEngine, findSidecar } from "../../plan/sidecar.ts";
 import { formatValue, getNodeBinary, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
@@ -97,6 +99,16 @@ export function planNodeUnit(spec: ClusterSpec, { config, role, endpoints }: Pla
   const unit = { serviceUser, installDirectory, nodeBinary, restartDelay, memoryMax, stopTimeout, programs, gpus };
   const revision = checksumOf([version, unit, settings]);
   return { ...unit, settings: { ...settings, [revisionSetting]: revision } };
+}
+
+/** Returns what the preflight requires of a node's host. */
+export function getNodeRequirements(node: PlannedNode) {
+  const isForPeers = ({ purpose, host }: PlannedNode["endpoints"][number]): boolean =>
+    !isLoopback(host) && (purpose === apiEndpoint(node).purpose || /^(?:p2p$|consensus-|engine-)/.test(purpose));
+  return {
+    peerPorts: node.endpoints.filter(isForPeers).map(({ port }) => port),
+    minimumGlibc: getWorkload(node.config.system).minimumGlibc,
+  };
 }
 
 function listEngines(config: NodeConfig): string[] {

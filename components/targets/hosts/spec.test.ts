@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { planLosses } from "../../plan/planner/planner.ts";
 import { describeLosses } from "../../plan/planner/table.ts";
-import { planNodeUnit } from "./nodes.ts";
+import { getNodeRequirements, planNodeUnit } from "./nodes.ts";
 import { formatMonitoringTunnel, formatScrapeConfig, listPrivatePorts } from "./outputs.ts";
 import { type HostClusterPlan, planHostCluster } from "./spec.ts";
 
@@ -98,6 +98,13 @@ test("the firewall closes the private ports to all but the hosts and the allowed
   assert.ok(!rules.includes("8443"), "without a load balancer, clients need the API");
   assert.ok(listPrivatePorts(planned).includes("8382/tcp,udp weaviate gossip"));
   assert.ok(listPrivatePorts(plan([a, b, c, edge])).includes("8443/tcp api-tls"));
+});
+
+test("a host must have the glibc of its workload, and be reachable at the ports that its peers use", () => {
+  const getRequirements = (system: string) =>
+    getNodeRequirements(plan([a, b, c], { system }).hosts[0]?.node ?? assert.fail());
+  assert.deepEqual(getRequirements("coordinator"), { peerPorts: [8443, 2379, 2380], minimumGlibc: undefined });
+  assert.equal(getRequirements("grape").minimumGlibc, "2.34");
 });
 
 test("describes how to reach the monitoring host, or what an existing Prometheus must scrape", () => {

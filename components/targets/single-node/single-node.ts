@@ -152,7 +152,7 @@ function getConnectHost({ spec }: SingleNodePlan): string | undefined {
 function getSshCommand({ spec }: SingleNodePlan): string | undefined {
   const { runOn, systemd } = spec.target.singleNode;
   if (runOn !== "systemd" || !isLoopback(spec.api.host)) return undefined;
-  const { host = "", sshPort, sshUser } = systemd;
+  const { host, sshPort, sshUser } = systemd;
   const destination = shellQuote(sshUser === undefined ? host : `${sshUser}@${host}`);
   return sshPort === undefined ? `ssh ${destination}` : `ssh -p ${sshPort} ${destination}`;
 }

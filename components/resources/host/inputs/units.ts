@@ -59,7 +59,11 @@ export const preflightHostSchema = defineInputs({
   units: z.array(z.string()),
   /** The ports that those units need, each with the option that sets it. */
   ports: z.array(z.object({ port: z.int(), udp: z.boolean(), option: z.string() })),
-  /** The directories that they store data in. */
+  /** The TCP ports at which the other members must reach its member. */
+  peerPorts: z.array(z.int()).default([]),
+  /** The oldest glibc that its node runs with, if that is newer than what Node.js needs. */
+  minimumGlibc: z.string().optional(),
+  /** The directories that the units store data in. */
   dataDirectories: z.array(z.string()),
   /** The files that must exist on it. */
   requires: z.array(z.string()),
