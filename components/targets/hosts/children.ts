@@ -22,6 +22,7 @@ import { type FirewallKind, formatPreviousHosts, previousHostsFile } from "./fir
 import {
   getInstallTarget,
   getNodeId,
+  getNodeRequirements,
   getServiceName,
   getSshAccess,
   getSshTarget,
@@ -202,6 +203,7 @@ function toPreflightHost(spec: ClusterSpec, host: PlannedHost) {
   const given = node === undefined ? [] : userFiles(node.config, unitConfigDirectory(node.id));
   return {
     ...getInstallTarget(spec, host),
+    ...(node && getNodeRequirements(node)),
     name,
     programs: [...programs, ...units.flatMap((unit) => unit.programs)],
     gpus,
