@@ -71,6 +71,8 @@ export function mockOutputs(type: string, inputs: unknown, _name: string): Recor
       const issue = ({ id }: { id: string }) => [id, { certificate: `certificate of ${id}`, key: `key of ${id}` }];
       return { caCertificate: "the-authority", certificates: Object.fromEntries(subjects.map(issue)) as unknown };
     }
+    case "quorumkit:cluster:LeaderLast":
+      return { repairs: [] };
     case "quorumkit:cluster:ClusterMembers":
     case "quorumkit:kubernetes:MembersReady":
       return { clusterId: "the-cluster" };
