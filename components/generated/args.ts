@@ -87,9 +87,9 @@ export interface TargetSingleNodeContainerArgs {
 export interface TargetSingleNodeSystemdArgs {
   /** Host to install the node on. Impact: if changed, hides the data on the old host. Default: "127.0.0.1". Apply mode: migrate. */
   host?: string;
-  /** SSH port of the host. Default: 22. Range: 1 to 65535. Apply mode: hot. */
+  /** SSH port of the host. Defaults to the port in your SSH config, or 22. Range: 1 to 65535. Apply mode: hot. */
   sshPort?: number;
-  /** SSH user. It must be root or have passwordless sudo. Default: "root". Apply mode: hot. */
+  /** SSH user. It must be root or have passwordless sudo. Defaults to the first that works of the user in your SSH config, root and your own user. Apply mode: hot. */
   sshUser?: string;
   /** Path of the SSH private key. If unset, ssh uses its agent and ~/.ssh/config. Apply mode: hot. */
   identityFile?: string;
@@ -288,9 +288,9 @@ export interface TargetKubernetesMonitoringArgs {
 export interface TargetHostsArgs {
   /** The hosts. Their roles determine members and gateways, and which supporting services are deployed. Impact: if changed so that no member keeps its host, hides all data, because the new hosts start empty; if an entry is removed, weakens redundancy. Default: []. Apply mode: rolling. */
   list?: TargetHostsListItemArgs[];
-  /** SSH port of the host. Default: 22. Range: 1 to 65535. Apply mode: hot. */
+  /** SSH port of the host. Defaults to the port in your SSH config, or 22. Range: 1 to 65535. Apply mode: hot. */
   sshPort?: number;
-  /** SSH user. It must be root or have passwordless sudo. Default: "root". Apply mode: hot. */
+  /** SSH user. It must be root or have passwordless sudo. Defaults to the first that works of the user in your SSH config, root and your own user. Apply mode: hot. */
   sshUser?: string;
   /** Path of the SSH private key. If unset, ssh uses its agent and ~/.ssh/config. Apply mode: hot. */
   identityFile?: string;
@@ -322,13 +322,15 @@ export interface TargetHostsArgs {
 export interface TargetHostsListItemArgs {
   /** Name of the host in this cluster. The ID of its node is the cluster's name, a hyphen and this name. Apply mode: rolling. Must not be an Output on: hosts. */
   name: string;
-  /** IPv4 address or DNS name at which the other hosts reach this host. A new address replaces a dead host: its member starts empty and copies the data from the others. Impact: if changed, weakens redundancy until the new host has copied the data. Apply mode: rolling. */
+  /** IPv4 address or DNS name at which the other hosts reach this host. If the host has a new address, its member keeps its data. If a different host is at the new address, the member starts empty and copies the data from the others. Impact: if changed, weakens redundancy until a new host has copied the data. Apply mode: rolling. */
   address: string;
   /** What the host runs: a member or a gateway, a load balancer, and monitoring (Prometheus, Alertmanager and Grafana). Impact: if reduced, weakens redundancy. Default: ["member"]. Apply mode: rolling. Must not be an Output on: hosts. */
   roles?: ("member" | "gateway" | "load-balancer" | "monitoring")[];
+  /** Updates skip this host, such as during a repair. It stays a member, and keeps its config and its keys until this option is removed. Impact: if enabled, weakens redundancy, and no change or revocation reaches the host. Default: false. Apply mode: hot. */
+  away?: boolean;
   /** Availability zone or other failure domain of the host. The failure planner uses it. Apply mode: rolling. */
   zone?: string;
-  /** IP address or name that ssh connects to. Defaults to address. Apply mode: hot. */
+  /** IP address, name or alias in your SSH config that ssh connects to. Defaults to address. Apply mode: hot. */
   sshHost?: string;
   /** SSH port of this host. Defaults to target.hosts.ssh_port. Range: 1 to 65535. Apply mode: hot. */
   sshPort?: number;

@@ -32,6 +32,7 @@ import { clusterCertificates } from "./security/cluster-certificates.ts";
 import { randomToken } from "./security/random-token.ts";
 import { balancerTrust } from "./unit/balancer-trust.ts";
 import { nodeUnit } from "./unit/handler.ts";
+import { followHost } from "./unit/host-changes.ts";
 import { readHostFacts } from "./unit/host-facts.ts";
 import { hostPreflight } from "./unit/preflight.ts";
 import type { ListedHosts } from "./unit/remote-unit.ts";
@@ -46,8 +47,8 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:host:NodeProcess", nodeProcess()],
   ["quorumkit:host:NodeConfigFile", createNodeConfigFileHandler(engine)],
   ["quorumkit:host:NodeReady", nodeReady],
-  ["quorumkit:host:NodeUnit", nodeUnit(listedHosts)],
-  ["quorumkit:host:ServiceUnit", serviceUnit(listedHosts)],
+  ["quorumkit:host:NodeUnit", followHost(nodeUnit(listedHosts), ({ nodeId }) => String(nodeId))],
+  ["quorumkit:host:ServiceUnit", followHost(serviceUnit(listedHosts), ({ name }) => String(name))],
   ["quorumkit:host:HostPreflight", hostPreflight(listedHosts, readHostFacts)],
   ["quorumkit:host:BalancerTrust", balancerTrust],
   ["quorumkit:docker:DockerHost", dockerHost(engine, process.env)],

@@ -38,9 +38,9 @@ const entry = section(
     }),
     address: option(host(), {
       description:
-        "IPv4 address or DNS name at which the other hosts reach this host. A new address replaces a dead host: its member starts empty and copies the data from the others.",
+        "IPv4 address or DNS name at which the other hosts reach this host. If the host has a new address, its member keeps its data. If a different host is at the new address, the member starts empty and copies the data from the others.",
       apply: "rolling",
-      impact: weakens(changed, "redundancy until the new host has copied the data"),
+      impact: weakens(changed, "redundancy until a new host has copied the data"),
       example: "10.0.1.10",
     }),
     roles: option(z.array(z.enum(hostRoles)).min(1).default(["member"]), {
@@ -49,6 +49,12 @@ const entry = section(
       apply: "rolling",
       impact: weakens(reduced(), "redundancy"),
       decides: ["hosts"],
+    }),
+    away: option(z.boolean().default(false), {
+      description:
+        "Updates skip this host, such as during a repair. It stays a member, and keeps its config and its keys until this option is removed.",
+      apply: "hot",
+      impact: weakens(enabled, "redundancy, and no change or revocation reaches the host"),
     }),
     zone: option(topologyName().optional(), {
       description: "Availability zone or other failure domain of the host. The failure planner uses it.",

@@ -14,10 +14,12 @@ export function defineHostTests(system: SystemName): void {
   defineProcedures(startHosts, system, sampleFor(system, [...hostProcedures, ...procedures], 4));
 }
 
-const hostProcedures: readonly Procedure<HostStack>[] = [
+export const hostProcedures: readonly Procedure<HostStack>[] = [
   { name: "reboot the leader's host, and then all hosts", members: 3, run: reboot },
   { name: "partition the leader's host", members: 3, run: partition },
   { name: "replace a dead host", members: 3, run: replaceDeadHost },
+  { name: "a host gets a new address", members: 3, run: changeAddress },
+  { name: "update while a host is away", members: 3, run: updateWhileAway },
   { name: "add and remove a gateway", members: 3, run: addGateway },
 ];
 
@@ -67,6 +69,40 @@ async function replaceDeadHost({ stack }: HostDeployment): Promise<Member> {
     await stack.up({});
   }
   return stack.members[2] ?? assert.fail();
+}
+
+async function changeAddress({ stack }: HostDeployment): Promise<Member> {
+  const listMemberIds = async () =>
+    (await stack.poll<{ members: { member_id: string }[] }>("/api/v1/cluster/members")).members.map(
+      (each) => each.member_id,
+    );
+  const before = await listMemberIds();
+  const moved = stack.list[2] ?? assert.fail();
+  await stack.setHosts(stack.list.with(2, { ...moved, host: await moved.host.changeAddress() }));
+  await stack.up({}, "--yes");
+  assert.deepEqual(await listMemberIds(), before, "the member has kept its data");
+  await stack.shell("pulumi preview --refresh --expect-no-changes");
+  return stack.first;
+}
+
+async function updateWhileAway({ stack }: HostDeployment): Promise<Member> {
+  const { list } = stack;
+  const absent = list[2] ?? assert.fail();
+  await absent.host.powerOff();
+  await stack.setHosts(list.with(2, { ...absent, away: true }));
+  await stack.up({ monitoring: { log_level: "warn" } }, "--yes");
+  await stack.shell("pulumi preview --refresh --expect-no-changes");
+
+  await stack.edit({ consensus: { snapshot_threshold: 999 } });
+  const refused = await stack.project.pulumi("up", "--skip-preview");
+  assert.match(refused.stdout + refused.stderr, new RegExp(`cannot restart .*not ready: orders-${absent.name}`));
+
+  await absent.host.powerOn();
+  await stack.setHosts(list);
+  await stack.up();
+  assert.match(await absent.host.run(`cat /etc/quorumkit/orders-${absent.name}/node.yaml`), /log_level: warn/);
+  await stack.edit({ monitoring: undefined });
+  return stack.first;
 }
 
 async function addGateway({ stack, load }: HostDeployment): Promise<Member> {

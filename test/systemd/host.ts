@@ -45,6 +45,8 @@ export interface SystemdHost {
   /** Kills all of its processes. Its files stay. */
   powerOff: () => Promise<void>;
   powerOn: () => Promise<void>;
+  /** Powers it off, and boots its disk with a new address. */
+  changeAddress: () => Promise<SystemdHost>;
 }
 
 export interface HostNetwork extends AsyncDisposable {
@@ -98,6 +100,10 @@ export async function createHostNetwork(): Promise<HostNetwork> {
     await prepare(join(folder, "machine"), address, files);
     const programs = join(path, model?.address ?? address, "machine", "upper", "opt");
     if (existsSync(programs)) await run("cp", ["-al", programs, join(folder, "machine", "upper")]);
+    return startHost(folder, address);
+  };
+
+  const startHost = async (folder: string, address: string): Promise<SystemdHost> => {
     const ssh = createSshClient(address, files);
     let booted: BootedHost | undefined;
     const powerOff = async (): Promise<void> => {
@@ -114,9 +120,19 @@ export async function createHostNetwork(): Promise<HostNetwork> {
         throw new Error(`the systemd host did not start; its console:\n${console}`, { cause: error });
       }
     };
+    const changeAddress = async (): Promise<SystemdHost> => {
+      await powerOff();
+      const next = `${prefix}.${++last}`;
+      const known = readFileSync(files.knownHostsFile, "utf8").split("\n");
+      appendFileSync(
+        files.knownHostsFile,
+        `${known.find((line) => line.startsWith(`${address} `))?.replace(address, next)}\n`,
+      );
+      return startHost(folder, next);
+    };
     resources.defer(powerOff);
     await powerOn();
-    return { address, sshPort: 22, ...files, ...ssh, powerOff, powerOn };
+    return { address, sshPort: 22, ...files, ...ssh, powerOff, powerOn, changeAddress };
   };
   return { ownAddress: `${prefix}.1`, ...files, addHost, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }

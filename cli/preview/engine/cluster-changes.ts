@@ -100,6 +100,7 @@ function predictOutcome(
 ): Pick<NodeChange, "outcome" | "cause"> {
   const runner = container ?? step;
   if (step.action === "delete") return { outcome: runner.retained ? "unmanaged" : "leaves" };
+  if (step.new["away"] === true) return { outcome: "stays" };
   if (runner.action === "replace" && runner.retained) {
     return { outcome: "unknown", cause: "it is replaced, but retainOnDelete leaves the old one running" };
   }

@@ -150,8 +150,11 @@ export function identityConfirmation(open: OpenMembers): Handler {
         await writeRecords(records, { ...pending, permit: undefined });
       }
       const before = identityConfirmationInputs.safeParse(old).data;
+      // A member that stays keeps its record, also if its host is away or has a new address.
+      const stays = ({ location, directory = "" }: RecordFile) =>
+        records.some((record) => record.location === location) || inputs.members.configDirectories.includes(directory);
       const left = (before === undefined ? [] : open(before.members, signal).records).filter(
-        ({ location }) => !records.some((record) => record.location === location),
+        (record) => !stays(record),
       );
       await removeRecords(left, inputs.owner, context);
       return inputs;

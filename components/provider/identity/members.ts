@@ -38,6 +38,8 @@ export interface MemberFacts {
 
 export interface RecordFile {
   location: string;
+  /** The member's config directory, if the record is a file. */
+  directory?: string;
   read: () => Promise<string | undefined>;
   write: (text: string) => Promise<void>;
   remove: () => Promise<void>;
@@ -61,7 +63,7 @@ const probeTimeoutMs = 2_000;
 export const openMembers: OpenMembers = (storage, signal) => {
   const { kubernetes, docker } = storage;
   if (kubernetes !== undefined) return openPods(kubernetes, signal);
-  const sites = storage.ids.map((id, index) => {
+  const all = storage.ids.map((id, index) => {
     const ssh = storage.hosts?.[index] ?? storage.ssh;
     const address = storage.addresses[index] ?? "";
     return {
@@ -76,14 +78,16 @@ export const openMembers: OpenMembers = (storage, signal) => {
           : fetchRemoteReadiness(ssh, address, probeTimeoutMs, { signal }),
     };
   });
+  const sites = all.filter(({ id }) => !storage.away?.includes(id));
   return {
-    locations: sites.map(({ files, data }) => (docker === undefined ? files.describe(data) : `volume ${data}`)),
+    locations: all.map(({ files, data }) => (docker === undefined ? files.describe(data) : `volume ${data}`)),
     inspect: () =>
       docker === undefined ? Promise.all(sites.map(inspectDirectory)) : inspectVolumes(docker.host, sites),
     records: sites.map(({ files, configDirectory }) => {
       const path = join(configDirectory, recordFile);
       return {
         location: files.describe(path),
+        directory: configDirectory,
         read: () => files.read(path),
         write: (text) => files.write(path, text),
         remove: () => files.remove(path),

@@ -1,4 +1,4 @@
-/** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
+/** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`, with the host's first address. */
 import { join } from "node:path";
 import { checksumOf, configChecksum, mapAt, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { recordFile } from "@quorumkit/schema/internal/identity.ts";
@@ -102,7 +102,7 @@ export function nodeUnit(listed: ListedHosts = new Map()): Handler {
       const nodeId = /^quorumkit-(.*)\.service$/.exec(unit)?.[1];
       if (nodeId === undefined)
         throw new Error(`the import ID must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
-      const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { ...old, host });
+      const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { host, ...old });
       const remote = await inspectUnit(base, nodeId, [configFileName]);
       const config = parseConfig(remote.files[configFileName]) ?? recorded;
       if (remote.unitText === undefined || config === undefined) return undefined;

@@ -87,11 +87,10 @@ export function checkMoves({ current, former, keepsData }: HostChange, restores:
   const running = withData.filter(({ facts }) => facts?.runsMember === true);
   const findSuccessor = (old: CheckedHost) => current.find(({ host }) => host.name === old.host.name && host.member);
   const moved = former.filter(findSuccessor);
-  // Removing the old unit may delete the data of the new one.
-  const aliased = moved.find((old) => old.facts?.hasData === true && findSuccessor(old)?.facts?.hasData === true);
-  if (aliased !== undefined) {
+  const duplicated = moved.find((old) => old.facts?.hasData === true && findSuccessor(old)?.facts?.hasData === true);
+  if (duplicated !== undefined) {
     return [
-      `${describeHost(aliased.host)} has data at its old and its new address, which may be the same host. Fix: revert its address, which the data depends on`,
+      `${describeHost(duplicated.host)} has data at its old address, and so has a different machine at its new one. Fix: shut down the old machine, or revert the address`,
     ];
   }
   if (!keepsData) {

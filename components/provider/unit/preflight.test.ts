@@ -147,7 +147,7 @@ test("rejects moves that would leave the data behind", async () => {
   assert.match(await check(three, "d@4 e@5 f@6", { ...dead, 3: running }, { restores: true }), /no member that stays/);
   const leftovers = { hasData: true };
   assert.match(await check(three, "d@4 e@5 f@6", { 1: running, 4: leftovers }), /no member that stays/);
-  assert.match(await check("a@1", "a@4", { 1: leftovers, 4: leftovers }), /may be the same host/);
+  assert.match(await check("a@1", "a@4", { 1: leftovers, 4: leftovers }), /so has a different machine/);
 });
 
 test("reports empty hosts only on its creation, and only if no member runs or has data", async (t) => {
@@ -182,4 +182,28 @@ test("a port of the cluster's own units is not busy", () => {
   ];
   const { busyPorts, freeBytes } = parseHostFacts(output.join("\n"), ["/data"]);
   assert.deepEqual([busyPorts, freeBytes], [["tcp/8080"], { "/data": 60 * 1_024 }]);
+});
+
+test("a member's machine may get a new address, but a copy of it may not run beside it", async () => {
+  const stay = { 1: running, 2: running, 4: running };
+  const moved = "a@1 b@2 c@4";
+  assert.equal(await report(three, moved, { ...stay, 3: "dead" }), "");
+  assert.equal(await report(three, moved, { ...stay, 3: { ...running, instance: "4" } }), "");
+  assert.match(await report(three, moved, { ...stay, 3: running }), /^error: .* so has a different machine/);
+  assert.equal(await report("a@1", "a@4", { 1: "dead", 4: running }), "");
+  const otherMachine = createPreflight({ 1: "dead", 4: running });
+  const failures = await otherMachine.check?.(context, toInputs("a@1", { machineIds: { a: "id-1" } }), toInputs("a@4"));
+  assert.match(failures?.[0]?.reason ?? "", /^no member that stays has the cluster's data/);
+});
+
+test("a host that is away is not contacted, and must have been deployed", async () => {
+  const preflight = createPreflight({ 1: running, 2: running, 3: "dead" });
+  const inputs = toInputs(three);
+  const news = { ...inputs, hosts: inputs.hosts.map((host) => ({ ...host, away: host.name === "c" })) };
+  const olds = toInputs(three, { machineIds: { c: "id-3" } });
+  assert.deepEqual(await preflight.check?.(context, olds, news), []);
+  assert.deepEqual(await preflight.completeInputs?.(context, olds, news), {
+    machineIds: { a: "id-1", b: "id-2", c: "id-3" },
+  });
+  assert.match((await preflight.check?.(context, undefined, news))?.[0]?.reason ?? "", /^host c \(3\) cannot be away/);
 });

@@ -5,7 +5,14 @@ import { rejectClusterRename } from "../cluster/cluster-rename.ts";
 import { createHandler } from "../core/create-handler.ts";
 import type { Context, Handler, Properties } from "../core/handler.ts";
 import { pickPreviousInputs, readInputs } from "../core/inputs.ts";
-import { type CheckedHost, describeHost, isSameHost, type PreflightHost, type readHostFacts } from "./host-facts.ts";
+import {
+  type CheckedHost,
+  describeHost,
+  describeHosts,
+  isSameHost,
+  type PreflightHost,
+  type readHostFacts,
+} from "./host-facts.ts";
 import { loadToolchain, prepareUploads } from "./install.ts";
 import { admitOnLeavingHost } from "./leaving-hosts.ts";
 import { findBlockedPorts } from "./peer-ports.ts";
@@ -38,7 +45,7 @@ export function hostPreflight(
 
   /** A download that fails stops the update here, before any host is changed. */
   const prepareHosts = async (context: Context, inputs: Inputs, old: Properties): Promise<Properties> => {
-    await Promise.all(inputs.hosts.map((host) => download(host, context)));
+    await Promise.all(inputs.hosts.filter(({ away }) => !away).map((host) => download(host, context)));
     const addresses = inputs.hosts.map(({ host }) => host);
     await Promise.all(listLeavingHosts(old, inputs).map((host) => admitOnLeavingHost(host, inputs.cluster, addresses)));
     return { ...inputs, previousHosts: listPreviousHosts(old, inputs), emptyAt: 0 };
@@ -59,12 +66,27 @@ export function hostPreflight(
       }
       const renamed = rejectClusterRename(olds, news);
       if (renamed.length > 0) return renamed;
-      const inputs = readInputs(inputSchema, news);
-      const { cluster, hosts } = inputs;
-      listed.set(cluster, [...(listed.get(cluster) ?? []), ...hosts.map(({ host }) => host)]);
-      const before = olds === undefined ? undefined : readInputs(inputSchema, olds);
-      const { current, former } = await inspectHosts(hosts, before?.hosts ?? [], readFacts);
-      computedInputs.set(urn, { machineIds: getMachineIds(current) });
+      const wanted = readInputs(inputSchema, news);
+      const { cluster } = wanted;
+      listed.set(cluster, [...(listed.get(cluster) ?? []), ...wanted.hosts.map(({ host }) => host)]);
+      const recorded = olds === undefined ? undefined : readInputs(inputSchema, olds);
+      const away = wanted.hosts.filter((host) => host.away);
+      const neverDeployed = away.filter((host) => !recorded?.hosts.some((old) => isSameHost(host, old)));
+      if (neverDeployed.length > 0) {
+        const reason = `${describeHosts(neverDeployed)} cannot be away, because nothing is deployed at that address. Fix: remove away`;
+        return [{ property: "hosts[]", reason }];
+      }
+      if (away.length > 0)
+        await log("warning", `${describeHosts(away)} is away, so no change or revocation reaches it`);
+      const isPresent = ({ name }: PreflightHost): boolean => !away.some((host) => host.name === name);
+      const inputs = { ...wanted, hosts: wanted.hosts.filter(isPresent) };
+      const inspected = await inspectHosts(inputs.hosts, recorded?.hosts.filter(isPresent) ?? [], readFacts);
+      const { current, former, previous } = followMoves(inspected, recorded?.machineIds ?? {});
+      const before = recorded && { ...recorded, hosts: previous };
+      const awayIds = Object.entries(recorded?.machineIds ?? {}).filter(([name]) =>
+        away.some((host) => host.name === name),
+      );
+      computedInputs.set(urn, { machineIds: { ...Object.fromEntries(awayIds), ...getMachineIds(current) } });
       const problems = current.flatMap((each) =>
         listHostProblems(each, former).map((text) => `${describeHost(each.host)}: ${text}`),
       );
@@ -72,7 +94,7 @@ export function hostPreflight(
         problems.push(...findings.flatMap((each) => each.problems ?? []));
         for (const warning of findings.flatMap((each) => each.warnings ?? [])) await log("warning", warning);
       };
-      const change = toChange(before?.hosts ?? [], current, former);
+      const change = toChange(previous, current, former);
       await add(...checkDistinctMachines(change), ...checkGlibc(change, (await loadToolchain()).hostGlibcVersion));
       if (problems.length === 0) {
         problems.push(...checkMoves(change, inputs.restores));
@@ -114,7 +136,26 @@ async function inspectHosts(
       (error: unknown) => ({ host, error: error as Error }),
     );
   const [current, former] = await Promise.all([Promise.all(hosts.map(inspect)), Promise.all(leaving.map(inspect))]);
-  return { current, former };
+  return { current, former, previous: [...before] };
+}
+
+type InspectedHosts = Awaited<ReturnType<typeof inspectHosts>>;
+
+/** Treats a member's machine that has a new address, and still has its data, as a host that stays. */
+function followMoves({ current, former, previous }: InspectedHosts, machineIds: Inputs["machineIds"]): InspectedHosts {
+  const findMoved = (old: PreflightHost): PreflightHost | undefined => {
+    const { host, facts } = current.find((each) => each.host.name === old.name) ?? {};
+    const atOldAddress = former.find((each) => each.host === old)?.facts;
+    // A copy of the disk has the same machine ID.
+    const isCopy = atOldAddress?.hasData === true && atOldAddress.instance !== facts?.instance;
+    const isSameMachine = facts?.machineId === (machineIds[old.name] ?? facts?.machineId);
+    return facts?.hasData === true && isSameMachine && !isCopy ? host : undefined;
+  };
+  return {
+    current,
+    former: former.filter(({ host }) => findMoved(host) === undefined),
+    previous: previous.map((old) => ({ ...old, host: findMoved(old)?.host ?? old.host })),
+  };
 }
 
 function toChange(before: readonly PreflightHost[], current: CheckedHost[], former: CheckedHost[]): HostChange {

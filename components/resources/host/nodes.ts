@@ -61,6 +61,7 @@ export class NodeProcess extends KitResource {
 /** Arguments of {@link NodeUnit}. */
 export type NodeUnitArgs = ResourceArgs<
   typeof nodeUnitInputs,
+  | "away"
   | "sshHost"
   | "sshPort"
   | "sshUser"

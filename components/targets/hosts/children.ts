@@ -29,6 +29,7 @@ import {
   type Host,
   listHosts,
   listNodeHosts,
+  markAway,
   planNodeUnit,
 } from "./nodes.ts";
 import { listServiceKinds, type ServiceKind, sharedNodeName } from "./services.ts";
@@ -96,6 +97,7 @@ export function createChildren(context: HostsContext): Children {
     configDirectories: forMembers(({ id }) => unitConfigDirectory(id)),
     addresses: forMembers(({ address }) => address),
     hosts: forMembers(({ ssh }) => ssh),
+    away: plan.apply(listAwayMembers),
   });
   const readyTimeout = plan.apply(({ spec }) => spec.target.hosts.startTimeout);
   const guard = guardData(context, {
@@ -178,9 +180,22 @@ type Member = ReturnType<typeof listMembers>[number];
 function listMembers({ spec, hosts }: HostClusterPlan) {
   return hosts.flatMap(({ node, ...host }) =>
     node?.role === "member"
-      ? [{ node, id: node.id, address: apiAddress(node.config, host.address), ssh: getSshAccess(spec, host) }]
+      ? [
+          {
+            node,
+            id: node.id,
+            address: apiAddress(node.config, host.address),
+            ssh: getSshAccess(spec, host),
+            ...markAway(host),
+          },
+        ]
       : [],
   );
+}
+
+function listAwayMembers(planned: HostClusterPlan): string[] | undefined {
+  const ids = listMembers(planned).flatMap(({ id, away }) => (away ? id : []));
+  return ids.length === 0 ? undefined : ids;
 }
 
 function getHost({ hosts }: HostClusterPlan, { name }: Host): PlannedHost {
@@ -233,7 +248,11 @@ function createBalancerTrust(
   options: pulumi.CustomResourceOptions,
 ): pulumi.Resource[] {
   if (!structure.loadBalancer.enabled) return [];
-  const hosts = plan.apply(({ spec }) => listHosts(spec, balancerName).map((host) => getSshTarget(spec, host)));
+  const hosts = plan.apply(({ spec }) =>
+    listHosts(spec, balancerName)
+      .filter(({ away }) => !away)
+      .map((host) => getSshTarget(spec, host)),
+  );
   const unit = { name: getServiceName(structure, balancerName), serviceUser: `quorumkit-${balancerName}` };
   return [new BalancerTrust(`${name}-balancer-trust`, { hosts, ...unit, caCertificate }, options)];
 }
@@ -248,7 +267,7 @@ function pickOutputs<Value extends object, Key extends keyof Value>(
 }
 
 const hostKeys = [
-  ...(["sshHost", "sshPort", "sshUser", "identityFile", "knownHostsFile", "jumpHost"] as const),
+  ...(["sshHost", "sshPort", "sshUser", "identityFile", "knownHostsFile", "jumpHost", "away"] as const),
   ...(["installDirectory", "nodeBinary", "serviceUser", "programs", "settings"] as const),
   ...(["startTimeout", "stopTimeout", "keepData"] as const),
 ];

@@ -46,7 +46,12 @@ export function getSshAccess(spec: ClusterSpec, host: Host) {
 
 export function getInstallTarget(spec: ClusterSpec, host: Host) {
   const { installDirectory, nodeBinary } = spec.target.hosts;
-  return { ...getSshTarget(spec, host), installDirectory, nodeBinary };
+  return { ...getSshTarget(spec, host), installDirectory, nodeBinary, ...markAway(host) };
+}
+
+/** The input is omitted for a host that is present, as it was in earlier releases. */
+export function markAway({ away }: Pick<Host, "away">): { away?: boolean } {
+  return away ? { away } : {};
 }
 
 export function hostsPlacement(spec: ClusterSpec): Placement {

@@ -18,6 +18,7 @@ export interface ListedHost {
   name: string;
   host: SystemdHost;
   roles?: string[];
+  away?: boolean;
 }
 
 /** The project has the Node.js that hosts get, so nothing is downloaded. */
@@ -94,7 +95,13 @@ export class HostStack extends Stack {
   #useHosts(list: readonly ListedHost[]): Changes {
     this.list = list;
     this.members = list.filter(({ roles }) => roles?.includes("member") ?? true).map((each) => this.toNode(each));
-    const entries = list.map(({ name, host, roles }) => ({ name, address: host.address, zone: `zone-${name}`, roles }));
+    const entries = list.map(({ name, host, roles, away }) => ({
+      name,
+      address: host.address,
+      zone: `zone-${name}`,
+      roles,
+      away,
+    }));
     return { target: { hosts: { list: entries } } };
   }
 

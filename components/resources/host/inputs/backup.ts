@@ -30,6 +30,8 @@ export const memberStorageSchema = defineInputs({
     .optional(),
   /** The members' hosts, in the order of `directories` and `addresses`, if each has its own. */
   hosts: z.array(z.object({ ...sshAccessInputs })).optional(),
+  /** The IDs of the members whose hosts are not contacted. */
+  away: z.array(z.string()).optional(),
   docker: z.object({ host: z.string(), volumes: z.array(z.string()) }).optional(),
   kubernetes: z
     .object({

@@ -1,7 +1,7 @@
 /** The inputs of the resources in ../cluster.ts. */
 import * as z from "zod";
 import { absolutePathInput, defineInputs, durationInput, joinTokenInputs } from "./common.ts";
-import { sshAccessInputs } from "./ssh.ts";
+import { awayInput, sshAccessInputs } from "./ssh.ts";
 
 export const clusterMembersInputs = defineInputs({
   /** Name of the cluster. It identifies the resource. */
@@ -14,7 +14,7 @@ export const clusterMembersInputs = defineInputs({
         address: z.url(),
         checksum: z.string(),
         ssh: z.object({ ...sshAccessInputs }).optional(),
-        away: z.boolean().optional(),
+        ...awayInput,
       }),
     )
     .min(1),
@@ -50,7 +50,7 @@ export const leaderLastInputs = defineInputs({
         container: z.string(),
         rolls: z.string(),
         ssh: z.object({ ...sshAccessInputs }).optional(),
-        away: z.boolean().optional(),
+        ...awayInput,
       }),
     )
     .min(1),

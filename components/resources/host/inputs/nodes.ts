@@ -1,7 +1,7 @@
 /** The inputs of the resources in ../nodes.ts. */
 import * as z from "zod";
 import { absolutePathInput, copiesInput, defineInputs, durationInput, ownerInputs, wireMap } from "./common.ts";
-import { installInputs, serviceUserInput, settingsInput, sshInputs } from "./ssh.ts";
+import { awayInput, installInputs, serviceUserInput, settingsInput, sshInputs } from "./ssh.ts";
 
 /** A node config in two parts; see plan/secrets.ts. */
 export const configInputs = {
@@ -56,6 +56,7 @@ export const nodeProcessOutputs = [
 
 export const nodeUnitInputs = defineInputs({
   ...sshInputs,
+  ...awayInput,
   ...configInputs,
   /** Contents of the files next to the config, by name. Secret. */
   files: filesInput(["node.yaml"]),

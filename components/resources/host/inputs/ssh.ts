@@ -28,6 +28,11 @@ export const sshAccessInputs = {
   node: z.string(),
 };
 
+export const awayInput = {
+  /** The host is not contacted, and its units stay as they are. Default: false. */
+  away: z.boolean().optional(),
+};
+
 export const installInputs = {
   /** Install directory for Node.js, the node runtime and other programs. Default: `/opt/quorumkit`. */
   installDirectory: absolutePathInput.default("/opt/quorumkit"),

@@ -1,7 +1,7 @@
 /** The inputs of the resources in ../units.ts. */
 import * as z from "zod";
 import { absolutePathInput, defineInputs, durationInput } from "./common.ts";
-import { installInputs, serviceUserInput, settingsInput, sshInputs } from "./ssh.ts";
+import { awayInput, installInputs, serviceUserInput, settingsInput, sshInputs } from "./ssh.ts";
 
 const unitNameInput = z.string().regex(/^[a-z0-9][a-z0-9._-]{0,199}$/, "must be lower-case letters, digits and . _ -");
 
@@ -9,6 +9,7 @@ const relativePath = z.string().regex(/^\w[\w.-]*(?:\/\w[\w.-]*)*$/, "must be a 
 
 export const serviceUnitInputs = defineInputs({
   ...sshInputs,
+  ...awayInput,
   ...installInputs,
   /** Name of the cluster that the service belongs to. */
   cluster: z.string().min(1),
@@ -50,6 +51,7 @@ export const serviceUnitInputs = defineInputs({
 
 export const preflightHostSchema = defineInputs({
   ...sshInputs,
+  ...awayInput,
   ...installInputs,
   /** Name of the host in the cluster. */
   name: z.string(),
