@@ -97,9 +97,10 @@ async function converge(api: NodeApi, inputs: Inputs, old: Properties, { log, si
     await delay(pause, undefined, { signal });
     const rollout = await observe();
     const statuses = rollout.statuses.filter(({ node }) => !goals.leaving.includes(node.id));
-    if (listDueRemovals(rollout.steps).length > 0 && !statuses.some(isStarting)) {
+    const isServing = statuses.some(isReady);
+    if (listDueRemovals(rollout.steps).length > 0 && (isServing || !statuses.some(isStarting))) {
       // Waiting does not bring back a lost majority.
-      const limit = statuses.some(isReady) ? timeoutMs : Math.min(timeoutMs, electionMs);
+      const limit = isServing ? timeoutMs : Math.min(timeoutMs, electionMs);
       const ids = await removeMembers(api, observe, { log, signal, timeoutMs: limit });
       for (const id of ids) removed.add(id);
       if (ids.length > 0) deadline = Date.now() + timeoutMs;
@@ -122,7 +123,7 @@ async function converge(api: NodeApi, inputs: Inputs, old: Properties, { log, si
     rotations = pending;
     if (Date.now() + pause < deadline) continue;
     const problem = `the nodes did not form a cluster within ${timeoutMs / 1_000} s of their last progress (the target's start_timeout):`;
-    const advice = statuses.length > 1 && old["nodes"] && !statuses.some(isReady) ? [lostQuorumHint] : [];
+    const advice = statuses.length > 1 && old["nodes"] && !isServing ? [lostQuorumHint] : [];
     throw new Error([problem, ...lines, ...advice].join("\n"));
   }
 }

@@ -126,10 +126,8 @@ export function describeSteps({ members }: Rollout, steps: readonly RolloutStep[
   if (unsafe === undefined) return lines;
   const { decision } = unsafe;
   if (decision.allowed) return [...lines, describeRisk(unsafe)];
-  return [
-    ...lines,
-    `${decision.catchingUp ? "the update would currently wait, because " : rejectionNotePrefix}${describeRefusal(unsafe)}`,
-  ];
+  const prefix = decision.catchingUp ? "the update would currently wait: " : rejectionNotePrefix;
+  return [...lines, prefix + describeRefusal(unsafe)];
 }
 
 /** Returns the first step that is not allowed, or else the first that is only forced. */

@@ -48,8 +48,8 @@ export interface ObservedNode {
   configOnDisk: NodeConfig | undefined;
   /** Its readiness response; undefined if it does not respond. */
   response: Pick<ReadyResponse, "checksum" | "ready" | "reasons" | "data"> | undefined;
-  /** Whether the process was started from the runtime that would be started now. */
-  runtime: "current" | "outdated";
+  /** Whether the process was started from the runtime that would be started now, and from the same unit file. */
+  runtime: "current" | "outdated" | "other-unit";
   /** Names of the files next to the config (join token, certificates) that differ from the desired contents. */
   changedFiles?: readonly string[];
 }
@@ -112,7 +112,7 @@ export function planReconcile(
   if (known === undefined) {
     // A release with different options computes a different checksum for the same file.
     const drift =
-      observed.runtime === "current"
+      observed.runtime !== "outdated"
         ? "the node is running a config that differs from the recorded one"
         : "the node is running a different release, so its config cannot be compared";
     return { steps: [...write, "restart"], changes, drift };
@@ -135,8 +135,9 @@ export function describeReconcilePlan(plan: ReconcilePlan, observed: ObservedNod
     const how = last === "reload" || last === "restart" ? effects[last] : "";
     lines.push(`${(observed.changedFiles ?? []).join(", ")}: written next to the config file${how}`);
   }
-  if (observed.process === "running" && observed.runtime === "outdated" && last === "restart") {
-    lines.push("the node runtime has changed: restarts the node");
+  if (observed.process === "running" && observed.runtime !== "current" && last === "restart") {
+    const cause = observed.runtime === "outdated" ? "the node runtime has changed" : "the unit file differs";
+    lines.push(`${cause}: restarts the node`);
   }
   return lines;
 }

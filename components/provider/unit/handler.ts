@@ -176,12 +176,12 @@ async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: B
   // The files on the host prove nothing: an interrupted update may have written them without a reload. Nor does the state, if
   // another one has taken the node over since.
   const loadedFiles = isOwnedBy(remote.ownerText, old["owner"]) ? mapAt(old, "files") : {};
+  const isSameRuntime = old["runtimeChecksum"] === bundle.checksum;
   const observed: ObservedNode = {
     process: remote.active ? "running" : "gone",
     configOnDisk,
     response: response?.nodeId === wanted.node.id ? response : undefined,
-    // The unit names the runtime by its checksum, so a different unit file means a different runtime or different limits.
-    runtime: remote.unitText === rendered.unit ? "current" : "outdated",
+    runtime: remote.unitText === rendered.unit ? "current" : isSameRuntime ? "other-unit" : "outdated",
     changedFiles: Object.keys(inputs.files ?? {}).filter((name) => inputs.files?.[name] !== loadedFiles[name]),
   };
   return { decision: planReconcile(recorded, observed, wanted), observed, remote, rendered, response, running };
