@@ -27,17 +27,16 @@ const listenSeconds = 300;
  */
 export async function findBlockedPorts(cluster: string, routes: readonly Route[]): Promise<BlockedPort[]> {
   await using cleanup = new AsyncDisposableStack();
-  const attempts: (Route & { port: number })[] = [];
-  const listenOn = async (to: PreflightHost): Promise<void> => {
-    const { ports, admitted } = await listen(cluster, to, cleanup);
-    const open = routes.filter((route) => route.to === to && admitted?.includes(route.from.host) !== false);
-    attempts.push(...open.flatMap((route) => ports.map((port) => ({ ...route, port }))));
-  };
+  const listeners = new Map<PreflightHost, Listeners>();
+  const listenOn = async (host: PreflightHost) => listeners.set(host, await listen(cluster, host, cleanup));
   // Every listener must have started before the cleanup runs.
   const started = await Promise.allSettled([...new Set(routes.map(({ to }) => to))].map(listenOn));
   for (const result of started) if (result.status === "rejected") throw result.reason;
 
-  attempts.sort((one, other) => one.to.name.localeCompare(other.to.name) || one.port - other.port);
+  const attempts = routes.flatMap((route) => {
+    const { ports = [], admitted } = listeners.get(route.to) ?? {};
+    return admitted?.includes(route.from.host) === false ? [] : ports.map((port) => ({ ...route, port }));
+  });
   const bySource = Map.groupBy(attempts, ({ from }) => from);
   return (await Promise.all(Array.from(bySource, ([from, each]) => connect(from, each)))).flat();
 }

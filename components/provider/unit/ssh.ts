@@ -34,7 +34,7 @@ interface RemoteCommand {
 const defaultAction = "running a command";
 
 /** How long a login may continue after its script, in milliseconds. */
-const logoutTimeout = 1_000;
+const logoutTimeout = 100;
 
 const logins = new Map<string, Promise<Login>>();
 
