@@ -120,6 +120,10 @@ export function renderServiceUnit(options: ServiceUnitOptions): string {
     "SystemCallArchitectures=native",
     "SystemCallFilter=@system-service",
     "SystemCallFilter=~@privileged",
+    "# setpriv calls it. Under NoNewPrivileges it cannot add a capability that the unit lacks.",
+    "SystemCallFilter=capset",
+    "# By default a denied call kills the process, and Node.js tries fchown in every file copy.",
+    "SystemCallErrorNumber=EPERM",
   ].filter((line) => !((line.split("=")[0] ?? "") in settings));
   const added = given.filter((line) => !dependencySettings.test(line));
   return [...unit, "", ...service, ...added, "", "[Install]", "WantedBy=multi-user.target", ""].join("\n");
