@@ -8,6 +8,12 @@ import type { HostPort, PlannedUnit } from "./services.ts";
 const nft = "/usr/sbin/nft";
 
 /**
+ * Under NoNewPrivileges, the SELinux policy of RHEL 9 lets systemd neither enter nft's domain nor run nft in its own. It may
+ * run env (bin_t) as unconfined_service_t, which then runs nft without a transition.
+ */
+const launcher = "/usr/bin/env";
+
+/**
  * During an update, both the new hosts and those that are leaving need access. So `firewall` is updated before the nodes, and
  * admits the listed hosts in one chain and the previous ones in the chain `peers`. `firewall-peers` is updated after the nodes,
  * and replaces that chain with the listed hosts. The preflight opens the firewalls of the leaving hosts.
@@ -49,6 +55,7 @@ export function planFirewallUnit(spec: ClusterSpec, kind: FirewallKind, ports: r
     serviceUser: "quorumkit-firewall",
     program: nft,
     programs: [],
+    entryPoint: [launcher],
     args: ["-f", file],
     files: {
       [rulesFile]: { text: [`add table ${table}`, ...rules, ""].join("\n") },
@@ -64,8 +71,8 @@ export function planFirewallUnit(spec: ClusterSpec, kind: FirewallKind, ports: r
       RemainAfterExit: "yes",
       Restart: "no",
       RestartPreventExitStatus: "",
-      ExecReload: `${nft} -f ${file}`,
-      ...(isFirst && { ExecStop: `-${nft} delete table ${table}` }),
+      ExecReload: `${launcher} ${nft} -f ${file}`,
+      ...(isFirst && { ExecStop: `-${launcher} ${nft} delete table ${table}` }),
       CapabilityBoundingSet: "CAP_NET_ADMIN",
       AmbientCapabilities: "CAP_NET_ADMIN",
       PrivateUsers: "no",
