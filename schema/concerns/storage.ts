@@ -68,6 +68,7 @@ export const storage = section(
         "Directory for temporary files: heap snapshots, and the copy of the database that recover checks. Nodes can share it. If it is read-only, too small or controlled by another user, a node uses tmp in its data directory.",
       apply: "rolling",
       impact: "none",
+      shares: "directory",
     }),
     // Fits into the default volume size.
     maxSize: option(size({ min: "100MB", max: "1000TB" }).default("50GB"), {

@@ -78,6 +78,11 @@ export interface OptionDetails extends Details {
    * target that cannot provide an optional directory or file unsets it with a warning.
    */
   writes?: "file" | "file-if-missing" | "directory" | "optional-directory" | "optional-file";
+  /**
+   * The value is a directory that other programs use too. A node writes to it if it can, and runs without it. A target permits
+   * the writes, and neither creates the directory nor changes its owner.
+   */
+  shares?: "directory";
   /** The environment variables that set it on a node. The first one wins. */
   env?: readonly string[];
   /** The release that introduced it. */

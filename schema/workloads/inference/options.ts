@@ -106,6 +106,7 @@ const backend = section(
       example: "/var/lib/ollama/models",
       apply: "hot",
       impact: "none",
+      shares: "directory",
     }),
     includeModels: option(z.array(listedName()).min(1).max(256).optional(), {
       description:
