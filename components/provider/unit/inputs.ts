@@ -1,9 +1,10 @@
 /** The inputs of `quorumkit:host:NodeUnit`, and the unit and the paths derived from them. */
 import { dirname, join } from "node:path";
-import { listPaths, nodeConfigSchema, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
 import * as z from "zod";
-import { backupFolder, copyDirectories } from "../../plan/backups.ts";
+import { copyDirectories } from "../../plan/backups.ts";
 import { configFileName, getNodeBinary, renderUnit, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { getHomeSettings, getPathSettings, listWritablePaths } from "../../plan/unit-sandbox.ts";
 import { admissionFile, nodeUnitInputs } from "../../resources/host/inputs/nodes.ts";
 import type { Bundle } from "./bundle.ts";
 import { getRuntimeDirectory, listPrograms } from "./install.ts";
@@ -28,6 +29,7 @@ export async function renderNodeUnit(
     PATH: formatPath((await listPrograms(inputs)).map(({ directory }) => directory)),
     QUORUMKIT_ADMISSION_FILE: join(unitConfigDirectory(id), admissionFile),
   };
+  const { own, shared } = listWritablePaths(config);
   const unit = renderUnit({
     nodeId: id,
     system: config.system,
@@ -37,11 +39,11 @@ export async function renderNodeUnit(
     environment,
     user: inputs.serviceUser,
     writable: listWritableDirectories(config),
-    optional: copyDirectories(config),
+    optional: [...copyDirectories(config), ...shared.filter((path) => !own.includes(path))],
     restartSeconds: toSeconds(inputs.restartDelay),
     stopSeconds: toSeconds(inputs.stopTimeout),
     memoryMax: inputs.memoryMax,
-    settings: inputs.settings,
+    settings: { ...getPathSettings(config), ...getHomeSettings([nodeBinary, entry]), ...inputs.settings },
   });
   const variables = Object.entries({ ...environment, QUORUMKIT_UNIT: unitName(id) }).map((each) => each.join("="));
   const words = ["runuser", "-u", inputs.serviceUser, "--", "env", ...variables, nodeBinary, entry];
@@ -50,40 +52,21 @@ export async function renderNodeUnit(
 
 /** Returns a script that creates what the node writes to. */
 export function createDirectoriesScript({ serviceUser }: NodeUnitInputs, config: NodeConfig): string {
-  const backups = [backupFolder(config) ?? [], copyDirectories(config)].flat();
-  const { directories, files } = listWritablePaths(config);
-  const own = directories.filter((path) => !backups.includes(path));
+  const { own, backups, files } = listWritablePaths(config);
   // An existing directory keeps its permissions: it may be a mount, or /var/log.
-  const shared = [...backups, ...files.map((file) => dirname(file))];
+  const kept = [...backups, ...files.map((file) => dirname(file))];
   const ownerFlags = `-o ${serviceUser} -g ${serviceUser}`;
   return [
     ...own.map(shellQuote).map((path) => `install -d -m 0700 ${ownerFlags} ${path}`),
-    ...shared.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${ownerFlags} ${path}`),
+    ...kept.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${ownerFlags} ${path}`),
     ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${ownerFlags} /dev/null ${path}`),
   ].join("\n");
 }
 
-/** Lists the paths that a node writes to, excluding files that it may only need to read. /tmp is private to it (PrivateTmp). */
-function listWritablePaths(config: NodeConfig): { directories: string[]; files: string[] } {
-  const named = listPaths(nodeConfigSchema, config, "writes");
-  const ofKind = (...wanted: string[]) => named.filter(({ kind }) => wanted.includes(kind)).map(({ path }) => path);
-  const outsideTmp = (paths: readonly (string | undefined)[]) =>
-    [...new Set(paths)].filter((path) => path !== undefined).filter((path) => !`${path}/`.startsWith("/tmp/"));
-  return {
-    directories: outsideTmp([
-      config.storage.dataDir,
-      ...ofKind("directory", "optional-directory"),
-      backupFolder(config),
-      ...copyDirectories(config),
-    ]),
-    files: outsideTmp(ofKind("file")),
-  };
-}
-
 /** Lists the writable directories, including the parents of writable files. */
 export function listWritableDirectories(config: NodeConfig): string[] {
-  const { directories, files } = listWritablePaths(config);
-  return [...new Set([...directories, ...files.map((file) => join(file, ".."))])];
+  const { own, backups, shared, files } = listWritablePaths(config);
+  return [...new Set([...own, ...backups, ...shared, ...files.map((file) => dirname(file))])];
 }
 
 export function toSeconds(duration: string): number {

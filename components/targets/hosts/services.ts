@@ -5,6 +5,7 @@ import { fileNames } from "../../plan/clustered.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import { formatValue, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { getHomeSettings } from "../../plan/unit-sandbox.ts";
 import { alertmanagerConfig, planAlertmanager } from "../../services/alertmanager.ts";
 import { planNodeExporter } from "../../services/exporters.ts";
 import { grafanaPassword, planGrafana } from "../../services/grafana.ts";
@@ -183,6 +184,9 @@ function toUnit(spec: ClusterSpec, service: PlannedService, program: string): Pl
   );
   const temporary = service.temporary.map(({ path, size }) => formatValue(`${path}:size=${size},mode=1777`));
   const given = service.hostPaths.filter(({ host, path }) => host === path && !path.startsWith(`${directory}/`));
+  const requires = [...given.map(({ path }) => path), ...(posix.isAbsolute(program) ? [program] : [])];
+  const { installDirectory, nodeBinary, binaries } = spec.target.hosts;
+  const balancerPrograms = service.kind === "load-balancer" ? [nodeBinary, binaries.nginx] : [];
   return {
     name,
     // Each service has its own user, so that none can read the data or the secrets of a node.
@@ -198,11 +202,12 @@ function toUnit(spec: ClusterSpec, service: PlannedService, program: string): Pl
     dataDirectory: service.volumes[0]?.path,
     settings: {
       After: unitName(getServiceName(spec, "firewall")),
+      ...getHomeSettings([installDirectory, ...requires, ...balancerPrograms]),
       ...(service.kind === "load-balancer" && { TemporaryFileSystem: temporary.join(" ") }),
       ...(service.openFiles !== undefined && { LimitNOFILE: String(service.openFiles) }),
     },
     stopTimeout: service.stopTimeout,
     ports: [],
-    requires: [...given.map(({ path }) => path), ...(posix.isAbsolute(program) ? [program] : [])],
+    requires,
   };
 }

@@ -158,3 +158,16 @@ test("the load balancer's unit changes with the certificate's paths, which a rel
   assert.equal(new Set(settings).size, variants.length);
   assert.deepEqual(planBalancer({ strategy: "adaptive" }).settings, planBalancer({}).settings);
 });
+
+test("a service sees the home directories only if it has a file there", () => {
+  const loadBalancer = { tls: { certFile: "/home/tls/a.pem", keyFile: "/home/tls/b.pem" } };
+  const units = plan([edge, a], { loadBalancer }).hosts[0]?.units;
+  assert.equal(units?.["load-balancer"]?.settings["ProtectHome"], "read-only");
+  assert.equal(units.prometheus?.settings["ProtectHome"], undefined);
+});
+
+test("warns about paths in the temporary directories, which are private to a unit", () => {
+  const { warnings } = planHostCluster(toArgs([a], { storage: { dataDir: "/tmp/data", tempDir: "/var/tmp" } }));
+  const paths = warnings.filter(({ rule }) => rule === "unit-has-private-tmp").map(({ path }) => path);
+  assert.deepEqual(paths, ["storage.data_dir"]);
+});

@@ -9,6 +9,7 @@ import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { fileInDataDirectory, withUsableDirectories } from "../../plan/optional-directories.ts";
 import { type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
+import { privateTmpWarnings } from "../../plan/unit-sandbox.ts";
 import { type FirewallKind, planFirewallUnit } from "./firewall.ts";
 import { getNodeId, type Host, hostsPlacement } from "./nodes.ts";
 import { hostProblems, portProblems } from "./problems.ts";
@@ -85,7 +86,7 @@ export function planHostCluster(args: Readonly<Record<string, unknown>>): Valida
   const hosts = spec.target.hosts.list.map((host) => planHost(spec, plan, host));
   const further = [...configProblems(plan), ...hosts.flatMap((host) => portProblems(host, host.ports))];
   if (further.length > 0) return { value: undefined, errors: further, warnings };
-  return { value: { spec, plan, hosts }, errors: [], warnings };
+  return { value: { spec, plan, hosts }, errors: [], warnings: [...warnings, ...privateTmpWarnings(spec)] };
 }
 
 function planHost(spec: ClusterSpec, plan: Plan, host: Host): PlannedHost {
