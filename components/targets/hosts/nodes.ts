@@ -10,7 +10,8 @@ import type { Placement } from "../../plan/derive.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { findManagedEngine, findSidecar } from "../../plan/sidecar.ts";
-import { formatValue, getNodeBinary, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { getNodeBinary, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
+import { getPathSettings, listWritablePaths } from "../../plan/unit-sandbox.ts";
 
 export type Host = ClusterSpec["target"]["hosts"]["list"][number];
 
@@ -94,15 +95,14 @@ export function planNodeUnit(spec: ClusterSpec, { config, role, endpoints }: Pla
   const gpus = (findSidecar(spec, role)?.gpus?.count ?? 0) > 0;
   const settings = {
     After: unitName(getServiceName(spec, "firewall")),
-    // On an unmounted disk the node would start empty.
-    RequiresMountsFor: formatValue(config.storage.dataDir),
     ...(gpus && gpuSettings),
     ...(endpoints.some(({ port }) => port < 1_024) && lowPortSettings),
   };
   const runsEtcd = endpoints.some(({ purpose }) => purpose === "consensus-client");
   const programs = [...(runsEtcd && config.consensus.binary === undefined ? ["etcd"] : []), ...listEngines(config)];
   const unit = { serviceUser, installDirectory, nodeBinary, restartDelay, memoryMax, stopTimeout, programs, gpus };
-  const revision = checksumOf([version, unit, settings]);
+  // The unit file has the paths, so even a hot option restarts the node if it changes one.
+  const revision = checksumOf([version, unit, settings, listWritablePaths(config), getPathSettings(config)]);
   return { ...unit, settings: { ...settings, [revisionSetting]: revision } };
 }
 

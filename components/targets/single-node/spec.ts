@@ -22,6 +22,7 @@ import { fileInDataDirectory, onDataVolume, withUsableDirectories } from "../../
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { formatNodeId, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
+import { privateTmpWarnings } from "../../plan/unit-sandbox.ts";
 import { configDirectory, dataDirectory } from "../../resources/containers.ts";
 
 /** Children whose args can be overridden. `target.singleNode.runOn` determines which exist. */
@@ -72,7 +73,8 @@ export function planSingleNode(args: Readonly<Record<string, unknown>>, director
   const plan = planCluster(spec, singleNodePlacement(spec, directory));
   const [node] = plan.nodes;
   if (node === undefined) throw new Error("the plan has no nodes");
-  return { value: { spec, plan, node }, errors: [], warnings };
+  const unitWarnings = spec.target.singleNode.runOn === "systemd" ? privateTmpWarnings(spec) : [];
+  return { value: { spec, plan, node }, errors: [], warnings: [...warnings, ...unitWarnings] };
 }
 
 /** `directory` contains the node's local files. */
