@@ -41,6 +41,18 @@ test("installs a model with its original modification time", async (t) => {
   assert.deepEqual((await readdir(modelsDirectory)).sort(), ["blobs", "manifests"]);
 });
 
+test("installs a model that other users can read, whatever the umask", async (t) => {
+  const previous = process.umask(0o077);
+  t.after(() => process.umask(previous));
+  const { blocksDirectory, modelsDirectory, file } = await prepare(t);
+  for (const { digest } of file.layers) await installBlob(modelsDirectory, digest, join(blocksDirectory, digest));
+  await installManifest(modelsDirectory, file);
+  for (const name of await readdir(modelsDirectory, { recursive: true })) {
+    const entry = await stat(join(modelsDirectory, name));
+    assert.equal(entry.mode & 0o777, entry.isDirectory() ? 0o755 : 0o644, name);
+  }
+});
+
 test("writes no manifest if a blob is missing", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
   await installBlob(modelsDirectory, sha256("config"), join(blocksDirectory, sha256("config")));

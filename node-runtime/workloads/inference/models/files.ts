@@ -81,7 +81,7 @@ export async function hasBlob(modelsDirectory: string, { digest, sizeBytes }: La
 /** Moves an already durable block into the blob directory, or copies it if that is on another file system. */
 export async function installBlob(modelsDirectory: string, digest: string, from: string): Promise<void> {
   const to = blobFile(modelsDirectory, digest);
-  await mkdir(dirname(to), { recursive: true, mode: 0o755 });
+  await createDirectories(dirname(to));
   // The mode that Ollama uses. Ollama may run as a different user.
   await chmod(from, 0o644);
   try {
@@ -110,7 +110,8 @@ export async function installManifest(
   // In the manifests directory, Ollama would mistake the temporary file for a manifest.
   const temporary = join(modelsDirectory, ".incoming-manifest");
   await requireBlobs(modelsDirectory, layers);
-  await writeFile(temporary, bytes, { mode: 0o644 });
+  await writeFile(temporary, bytes);
+  await chmod(temporary, 0o644);
   await syncFile(temporary);
   await utimes(temporary, modifiedAt, modifiedAt);
   await createDirectories(dirname(to));
@@ -135,9 +136,12 @@ export async function isLink(path: string): Promise<boolean> {
   return (await lstat(path).catch(() => undefined))?.isSymbolicLink() === true;
 }
 
+/** Sets the mode explicitly, because a unit's umask would hide the directories from an Ollama that runs as a different user. */
 async function createDirectories(directory: string): Promise<void> {
-  const first = await mkdir(directory, { recursive: true, mode: 0o755 });
-  if (first !== undefined) await syncDirectories([dirname(first)]);
+  const first = await mkdir(directory, { recursive: true });
+  if (first === undefined) return;
+  for (let created = directory; created.length >= first.length; created = dirname(created)) await chmod(created, 0o755);
+  await syncDirectories([dirname(first)]);
 }
 
 async function syncFile(path: string): Promise<void> {
