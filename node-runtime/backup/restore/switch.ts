@@ -4,8 +4,8 @@
  * completed by this process, the next restore, or the node's next start.
  */
 import { randomBytes } from "node:crypto";
-import { mkdir, readFile, rename, rm, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { mkdir, mkdtemp, readFile, rename, rm, rmdir } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import * as z from "zod";
 import { ForeignDataError } from "../../cluster/data-ownership.ts";
@@ -108,10 +108,19 @@ async function readJournal(dataDirectory: string): Promise<SwitchJournal | undef
   }
 }
 
-/** Whether both paths are on the same file system, which a rename requires. */
-async function onSameDisk(left: string, right: string): Promise<boolean> {
-  const [first, second] = await Promise.all([stat(left), stat(right)]);
-  return first.dev === second.dev;
+/** Tries a rename, because it also fails between two mounts of one file system, such as the writable paths of a systemd unit. */
+async function canRename(fromDirectory: string, toDirectory: string): Promise<boolean> {
+  const from = await mkdtemp(join(fromDirectory, workPrefix));
+  const to = join(toDirectory, basename(from));
+  try {
+    await rename(from, to);
+    await rmdir(to);
+    return true;
+  } catch (error) {
+    await rmdir(from).catch(ignoreMissing);
+    if ((error as NodeJS.ErrnoException).code === "EXDEV") return false;
+    throw error;
+  }
 }
 
 /** The directories in which the new data is built. They are on the same disks as its final paths. */
@@ -140,8 +149,7 @@ export async function planSwitch(
   const at = new Date(now).toISOString();
   const name = `replaced-${at.replace(/[:.]/g, "-")}`;
   await mkdir(recoveryDirectory, { recursive: true, mode: 0o700 });
-  // A rename cannot cross file systems.
-  const parent = (await onSameDisk(dataDirectory, recoveryDirectory))
+  const parent = (await canRename(dataDirectory, recoveryDirectory))
     ? recoveryDirectory
     : join(dataDirectory, "recovery");
   const replaced = join(parent, name);
