@@ -188,5 +188,9 @@ function removeUnlessUsed(directory: string): string {
   const escaped = directory.replace(/\/+$/, "").replace(/[\\^$.*+?()[{|]/g, "\\$&");
   const pattern = shellQuote(`: ["']?${escaped}([/"']|$)`);
   const isUsed = `grep -qsE -- ${pattern} ${unitConfigDirectory("*")}/${configFileName}`;
-  return `${isUsed} || rm -rf --one-file-system -- ${shellQuote(directory)}`;
+  const path = shellQuote(directory);
+  // A mount point cannot be removed, so directories that remain are no error.
+  const removeFiles = `find ${path} -xdev ! -type d -delete`;
+  const removeDirectories = `find ${path} -xdev -type d -empty -delete 2>/dev/null || true`;
+  return `if [ -e ${path} ] && ! ${isUsed}; then ${removeFiles}; ${removeDirectories}; fi`;
 }
