@@ -78,7 +78,10 @@ function parseNumber(name: keyof typeof numbers, value: string, { maxPayloadByte
 
 const redrivePolicy = z.strictObject({
   deadLetterTargetArn: z.string(),
-  maxReceiveCount: z.union([z.int(), z.string().regex(/^\d+$/).transform(Number)]).pipe(z.int().min(1).max(1_000)),
+  maxReceiveCount: z
+    .union([z.int(), z.string().regex(/^\d+$/).transform(Number)])
+    .pipe(z.int().min(1).max(1_000))
+    .default(10),
 });
 
 async function parseRedrivePolicy(call: Call, queue: string, value: string): Promise<RedrivePolicy | undefined> {

@@ -47,6 +47,15 @@ test("a move task returns dead letters to their source", async (t) => {
   assert.equal((await receive(queue))?.Attributes?.ApproximateReceiveCount, "1");
 });
 
+test("maxReceiveCount defaults to 10", async (t) => {
+  const { sqs, create } = await start(t);
+  const deadLetterTargetArn = "arn:aws:sqs:us-east-1:000000000000:dead";
+  await create("dead");
+  const queue = await create("orders", { RedrivePolicy: JSON.stringify({ deadLetterTargetArn }) });
+  const { Attributes } = await sqs.getQueueAttributes({ ...queue, AttributeNames: ["RedrivePolicy"] });
+  assert.deepEqual(JSON.parse(Attributes?.RedrivePolicy ?? ""), { deadLetterTargetArn, maxReceiveCount: 10 });
+});
+
 test("lists queues in pages", async (t) => {
   const { sqs, create } = await start(t);
   const urls = (await Promise.all(["a", "a-b", "b"].map((name) => create(name)))).map(({ QueueUrl }) => QueueUrl);
