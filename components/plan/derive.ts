@@ -23,6 +23,8 @@ export interface NodeIdentity {
 export interface NodePlacement extends ModelServerPlacement {
   /** Host name or address that peers connect to. Default: the node id. */
   address?: string;
+  /** Bind address of this node's listeners. Default: the `listenAddress` of the placement. */
+  listenAddress?: string;
   /** Default: one of `placement.zones`. */
   zone?: string | undefined;
   /** Offset added to every port if nodes share a host. Default: 0. */
@@ -128,11 +130,12 @@ export function deriveNodeConfig(
   };
   const { portShift = 0 } = own;
   const configured = withEngine(spec, config, own.sidecar ?? toSidecarPlacement(own), portShift);
-  const listenAddress = placement.listenAddress ?? config.api.host;
-  const secured = withAdminToken(withFiles(configured, own, isClustered(spec)), own.adminTokenFile, listenAddress);
+  const listenAddress = own.listenAddress ?? placement.listenAddress;
+  const apiHost = listenAddress ?? config.api.host;
+  const secured = withAdminToken(withFiles(configured, own, isClustered(spec)), own.adminTokenFile, apiHost);
   const placed = shiftPorts(withBackups(secured, own.backups), portShift, all.length > 1);
   const reached = withProxiesAndHosts(placed, placement);
-  return placement.listenAddress === undefined ? reached : listenOn(reached, placement.listenAddress);
+  return listenAddress === undefined ? reached : listenOn(reached, listenAddress);
 }
 
 function withProxiesAndHosts(config: NodeConfig, { loadBalancer, names }: Placement): NodeConfig {

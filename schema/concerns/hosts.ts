@@ -10,7 +10,17 @@ import { sshOptions, unitOptions } from "./ssh.ts";
 import { keepData, startTimeout, stopTimeout } from "./target-lifecycle.ts";
 import { coversNetwork } from "../kit/covers.ts";
 import { hides, locksOut, weakens } from "../kit/impact.ts";
-import { changed, disabled, enabled, entryRemoved, extended, reduced, when, whileOn } from "../kit/triggers.ts";
+import {
+  changed,
+  disabled,
+  enabled,
+  entryRemoved,
+  extended,
+  movedTowards,
+  reduced,
+  when,
+  whileOn,
+} from "../kit/triggers.ts";
 import { toList } from "../kit/entries.ts";
 
 const allMembersReplaced = when("changed so that no member keeps its host", ({ before, after }) => {
@@ -150,6 +160,18 @@ export const hosts = section(
     ),
     ...unitOptions(),
     binaries: binaries.prefault({}),
+    listenOn: option(z.enum(["all", "address"]).default("all"), {
+      description:
+        "With `address`, the nodes and exporters listen only on their host's address, which must be an IP address of one of its interfaces. The load balancers always accept clients on all addresses.",
+      apply: "rolling",
+      impact: [
+        locksOut(
+          movedTowards("all", "address"),
+          "clients of the nodes and exporters that use localhost or another address",
+        ),
+        weakens(movedTowards("address", "all"), "network isolation"),
+      ],
+    }),
     firewall: firewall.prefault({}),
     startTimeout: startTimeout("2m", "each unit, and then the whole cluster,"),
     stopTimeout: stopTimeout(),

@@ -55,11 +55,15 @@ export function markAway({ away }: Pick<Host, "away">): { away?: boolean } {
   return away ? { away } : {};
 }
 
+/** Returns the bind address of the listeners that other hosts of the cluster connect to. */
+export function getListenAddress({ target }: ClusterSpec, address: string): string {
+  return target.hosts.listenOn === "address" ? address : "0.0.0.0";
+}
+
 export function hostsPlacement(spec: ClusterSpec): Placement {
   const hosts = listNodeHosts(spec);
   const toNetwork = ({ address }: Host): string => (isIP(address) === 0 ? address : `${address}/32`);
   return {
-    listenAddress: "0.0.0.0",
     loadBalancer: listHosts(spec, "load-balancer").map(toNetwork),
     nodes: hosts.map((host) => ({
       id: getNodeId(spec, host),
@@ -67,6 +71,7 @@ export function hostsPlacement(spec: ClusterSpec): Placement {
     })),
     of: ({ id }, position) => ({
       address: hosts[position]?.address ?? id,
+      listenAddress: getListenAddress(spec, hosts[position]?.address ?? id),
       zone: hosts[position]?.zone,
       ...getClusterCredentialFiles(spec, unitConfigDirectory(id), spec.p2p.tls.enabled),
       backups: { passwordFile: `${unitConfigDirectory(id)}/${backupPasswordFile}` },

@@ -29,9 +29,14 @@ function isLimitRemovable({ resources: { requests, limits } }: ClusterSpec, name
   return request < measure(limits[name]) && request <= measure(resources.parse({}).limits[name]);
 }
 
-function bindsAllInterfaces({ target }: ClusterSpec): boolean {
-  return target.kind === "kubernetes" || target.kind === "hosts";
+function overridesListenOn({ kind, hosts }: ClusterSpec["target"], host: string | undefined): boolean {
+  return kind === "hosts" && (hosts.listenOn === "address" || host !== allInterfaces);
 }
+
+const onHosts = {
+  because: "each host has its own addresses",
+  fix: "set target.hosts.listen_on",
+};
 
 export const targetModes: readonly IgnoringMode[] = [
   ...otherTargets,
@@ -55,15 +60,25 @@ export const targetModes: readonly IgnoringMode[] = [
   },
   {
     options: ["api.host"],
-    when: (spec) => bindsAllInterfaces(spec) && spec.api.host !== allInterfaces,
+    when: ({ target, api }) => target.kind === "kubernetes" && api.host !== allInterfaces,
     because: "the nodes listen on all addresses on this target",
     fix: "restrict clients with security.client_networks",
   },
   {
     options: ["monitoring.metricsHost"],
-    when: (spec) => bindsAllInterfaces(spec) && spec.monitoring.metricsHost !== allInterfaces,
+    when: ({ target, monitoring }) => target.kind === "kubernetes" && monitoring.metricsHost !== allInterfaces,
     because: "the nodes listen on all addresses on this target",
-    fix: "restrict access with target.kubernetes.network_policies or target.hosts.firewall",
+    fix: "restrict access with target.kubernetes.network_policies",
+  },
+  {
+    options: ["api.host"],
+    when: ({ target, api }) => overridesListenOn(target, api.host),
+    ...onHosts,
+  },
+  {
+    options: ["monitoring.metricsHost"],
+    when: ({ target, monitoring }) => overridesListenOn(target, monitoring.metricsHost),
+    ...onHosts,
   },
   {
     options: ["storage.dataDir"],
