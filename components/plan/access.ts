@@ -21,7 +21,7 @@ export interface Listener {
   needs: string;
 }
 
-const noCredential = "no authentication";
+export const noCredential = "no authentication";
 
 /** Describes the authentication that the API requires. `secure` is true if clients use TLS. */
 export function describeApiAuth({ security }: Pick<ClusterSpec, "security">, secure: boolean): string {
@@ -30,6 +30,11 @@ export function describeApiAuth({ security }: Pick<ClusterSpec, "security">, sec
 }
 
 const redirect = { what: "redirect to HTTPS", needs: noCredential };
+
+/** Whether a listener serves data to clients without a credential. */
+export function isUnauthenticated({ what, needs }: Listener): boolean {
+  return needs.startsWith(noCredential) && what !== redirect.what;
+}
 
 /** Listeners of nodes that bind ports directly on their host. */
 const nodeListeners: Partial<Record<Endpoint["purpose"], (config: NodeConfig) => Pick<Listener, "what" | "needs">>> = {

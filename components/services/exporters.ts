@@ -1,5 +1,6 @@
 /** Plans the node exporter and the exporter for the load balancer's nginx. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
+import { toConnectHost } from "../plan/endpoints.ts";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts } from "./prometheus/service.ts";
 import { httpHealthCheck, monitoringService } from "./monitoring.ts";
@@ -52,21 +53,25 @@ const mountFlags = [
   `--path.udev.data=${hostMounts.root}/run/udev/data`,
 ];
 
-/** Plans a node exporter. The flags work with versions 1.5 to 1.13. */
-export function planNodeExporter({ observability }: ExporterSpec, inContainer = true): PlannedService {
+/**
+ * Plans a node exporter. The flags work with versions 1.5 to 1.13.
+ * @param onHost set if it runs directly on a host instead of in a container
+ */
+export function planNodeExporter({ observability }: ExporterSpec, onHost?: { listenAddress: string }): PlannedService {
+  const address = onHost?.listenAddress ?? "0.0.0.0";
   const port = metricsPorts.nodeExporter;
   return monitoringService({
     name: "node-exporter",
     kind: "node-exporter",
     image: { name: observability.nodeExporter.image, option: "observability.node_exporter.image" },
     command: [
-      ...(inContainer ? mountFlags : []),
+      ...(onHost === undefined ? mountFlags : []),
       "--collector.disable-defaults",
       ...collectors.map((name) => `--collector.${name}`),
       // With netlink it would report its container's network.
       "--no-collector.netdev.netlink",
       `--collector.filesystem.mount-points-exclude=${excludedMountPoints}`,
-      `--web.listen-address=0.0.0.0:${port}`,
+      `--web.listen-address=${address}:${port}`,
       "--log.format=json",
     ],
     hostPaths: [
@@ -75,7 +80,7 @@ export function planNodeExporter({ observability }: ExporterSpec, inContainer = 
       { host: "/", path: hostMounts.root },
     ],
     ports: [{ name: "metrics", port }],
-    healthCheck: httpHealthCheck(port, "/", "10s"),
+    healthCheck: httpHealthCheck(port, "/", "10s", toConnectHost(address)),
     limits: { cpu: "250m", memory: "128Mi" },
   });
 }

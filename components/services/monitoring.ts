@@ -60,8 +60,13 @@ export function monitoringService(options: MonitoringServiceOptions): PlannedSer
  * Uses wget, which both busybox (the Prometheus images) and Debian have; it exits with 0 for a status below 400. wget gets
  * no timeout option: combined with -q, that crashes busybox 1.35, and the health check has its own timeout.
  */
-export function httpHealthCheck(port: number, path: string, startPeriod: string): PlannedService["healthCheck"] {
-  const command = ["wget", "-q", "-O", "/dev/null", `http://127.0.0.1:${port}${path}`];
+export function httpHealthCheck(
+  port: number,
+  path: string,
+  startPeriod: string,
+  host = "127.0.0.1",
+): PlannedService["healthCheck"] {
+  const command = ["wget", "-q", "-O", "/dev/null", `http://${host}:${port}${path}`];
   return { command, interval: "10s", timeout: "5s", startPeriod, retries: 3 };
 }
 

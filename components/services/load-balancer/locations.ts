@@ -1,6 +1,7 @@
 /** The nginx locations, one per route. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema/internal/workloads.ts";
+import { toConnectHost } from "../../plan/endpoints.ts";
 import { chooseUpstream } from "./pools.ts";
 import { cacheLines, limitLines } from "./limits.ts";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
@@ -161,6 +162,6 @@ function metricsLocation({ loadBalancer: { access } }: ClusterSpec, layout: Bala
   return block("location = /metrics", [
     ...metricsNetworks.map((network) => `allow ${network};`),
     "deny all;",
-    `proxy_pass http://127.0.0.1:${layout.metrics.port};`,
+    `proxy_pass http://${toConnectHost(layout.metrics.address)}:${layout.metrics.port};`,
   ]);
 }

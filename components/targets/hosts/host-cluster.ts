@@ -20,13 +20,8 @@ import { registryOutputs } from "../../resources/registry.ts";
 import { getEnabledServices } from "../../services/monitoring.ts";
 import { planAlertRules } from "../../services/prometheus/service.ts";
 import { type Children, createChildren } from "./children.ts";
-import {
-  formatMonitoringTunnel,
-  formatScrapeConfig,
-  getHostListeners,
-  listBalancerAddresses,
-  listPrivatePorts,
-} from "./outputs.ts";
+import { getHostListeners } from "./listeners.ts";
+import { formatMonitoringTunnel, formatScrapeConfig, listBalancerAddresses, listPrivatePorts } from "./outputs.ts";
 import { childNames, type HostClusterArgs, planHostCluster } from "./spec.ts";
 
 const type = "quorumkit:hosts:HostCluster";

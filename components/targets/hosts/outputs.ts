@@ -1,12 +1,11 @@
 /** Describes how to reach a cluster on hosts, and how to monitor it with an existing Prometheus. Pure. */
 import { type ClusterSpec, shellQuote } from "@quorumkit/schema";
-import { describeServicePort, getNodeListeners, type Listener } from "../../plan/access.ts";
 import { bracketIpv6 } from "../../plan/endpoints.ts";
 import { balancerName } from "../../plan/service.ts";
 import { prometheusConfig } from "../../services/prometheus/config.ts";
 import { clusterJobs, getMetricsCa } from "../../services/prometheus/service.ts";
 import { getSshTarget, listHosts } from "./nodes.ts";
-import { getScrapeTargets, type HostPort } from "./services.ts";
+import { getScrapeTargets } from "./services.ts";
 import type { HostClusterPlan } from "./spec.ts";
 
 export function listBalancerAddresses(
@@ -18,34 +17,10 @@ export function listBalancerAddresses(
   return names.map((name) => new URL(`${scheme}://${bracketIpv6(name)}:${port}`).origin);
 }
 
-/** The hosts of one role have the same ports, so the first node represents all. */
-export function getHostListeners({ spec, plan, hosts }: HostClusterPlan): Listener[] {
-  const isClosed = (port: number): boolean =>
-    spec.target.hosts.firewall.enabled && listPorts(hosts, "private").some((each) => each.port === port);
-  const balancer = listPorts(hosts, "public").filter(({ option }) => option.startsWith("load_balancer."));
-  const listeners = [
-    ...balancer.map(({ what, port }) => {
-      const described = describeServicePort(
-        spec,
-        { name: balancerName, kind: balancerName },
-        what.split(" ").at(-1) ?? "",
-      );
-      return { ...described, host: "0.0.0.0", port };
-    }),
-    ...getNodeListeners(plan.nodes.slice(0, 1)),
-  ];
-  return listeners.map((each) =>
-    isClosed(each.port) ? { ...each, needs: `${each.needs}, closed by the firewall` } : each,
-  );
-}
-
-function listPorts(hosts: HostClusterPlan["hosts"], reach: HostPort["reach"]): HostPort[] {
-  const all = hosts.flatMap(({ ports }) => ports).filter((each) => each.reach === reach);
-  return [...new Map(all.map((each) => [each.port, each])).values()].sort((a, b) => a.port - b.port);
-}
-
 export function listPrivatePorts({ hosts }: HostClusterPlan): string[] {
-  return listPorts(hosts, "private").map(({ port, udp, what }) => `${port}/${udp ? "tcp,udp" : "tcp"} ${what}`);
+  const all = hosts.flatMap(({ ports }) => ports).filter(({ reach }) => reach === "private");
+  const distinct = [...new Map(all.map((each) => [each.port, each])).values()].sort((a, b) => a.port - b.port);
+  return distinct.map(({ port, udp, what }) => `${port}/${udp ? "tcp,udp" : "tcp"} ${what}`);
 }
 
 /** Returns the ssh command that forwards the web UIs of the monitoring host to the same local ports. */

@@ -12,7 +12,7 @@ import type { HostPort } from "./services.ts";
 const listOption = "target.hosts.list";
 
 export function hostProblems(spec: ClusterSpec): Problem[] {
-  const { list, firewall } = spec.target.hosts;
+  const { list, firewall, listenOn } = spec.target.hosts;
   const problems: Problem[] = [];
   const expect = (condition: boolean, path: string, got: unknown, want: string): void => {
     if (!condition) problems.push(mustBe("hosts-fit-the-spec", path, got, want));
@@ -29,10 +29,10 @@ export function hostProblems(spec: ClusterSpec): Problem[] {
     const isReachable = !isLoopback(address) && !wildcardAddresses.has(address);
     expect(isReachable, `${path}.address`, address, "an address that other hosts can reach");
     expect(
-      !firewall.enabled || isIP(address) !== 0,
+      isIP(address) !== 0 || (!firewall.enabled && listenOn === "all"),
       `${path}.address`,
       address,
-      "an IP address if the firewall is enabled",
+      firewall.enabled ? "an IP address if the firewall is enabled" : "an IP address if listen_on is address",
     );
     expect(
       !roles.includes("member") || !roles.includes("gateway"),

@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import { checksumOf, type ClusterSpec } from "@quorumkit/schema";
 import { fileNames } from "../../plan/clustered.ts";
+import { toConnectHost } from "../../plan/endpoints.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import { formatValue, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
@@ -18,7 +19,7 @@ import {
   planPrometheus,
   targetsByName,
 } from "../../services/prometheus/service.ts";
-import { getServiceName, type Host, listHosts, lowPortSettings } from "./nodes.ts";
+import { getListenAddress, getServiceName, type Host, listHosts, lowPortSettings } from "./nodes.ts";
 
 export const serviceKinds = ["node-exporter", "load-balancer", "alertmanager", "prometheus", "grafana"] as const;
 export type ServiceKind = (typeof serviceKinds)[number];
@@ -26,6 +27,8 @@ export type ServiceKind = (typeof serviceKinds)[number];
 export interface HostPort {
   /** What it serves. */
   what: string;
+  /** The bind address. */
+  host: string;
   port: number;
   udp: boolean;
   /** The option (snake_case) that sets it. */
@@ -34,7 +37,6 @@ export interface HostPort {
   reach: "public" | "private" | "loopback";
 }
 
-/** A unit, which is the same on all hosts that have it. */
 export interface PlannedUnit {
   name: string;
   serviceUser: string;
@@ -91,14 +93,18 @@ export function getScrapeTargets(spec: ClusterSpec, { nodes }: Plan): ClusterTar
   };
 }
 
-export function planServiceUnit(spec: ClusterSpec, plan: Plan, kind: ServiceKind): PlannedUnit {
+export function planServiceUnit(spec: ClusterSpec, plan: Plan, host: Host, kind: ServiceKind): PlannedUnit {
   const { binaries, keepData } = spec.target.hosts;
-  if (kind === "load-balancer") return planBalancerUnit(spec, plan);
+  const listenAddress = getListenAddress(spec, host.address);
+  if (kind === "load-balancer") return planBalancerUnit(spec, plan, listenAddress);
   if (kind === "node-exporter") {
     const port = metricsPorts.nodeExporter;
-    const unit = toUnit(spec, planNodeExporter(spec, false), binaries.nodeExporter ?? "node_exporter");
+    const unit = toUnit(spec, planNodeExporter(spec, { listenAddress }), binaries.nodeExporter ?? "node_exporter");
     const option = "observability.node_exporter.enabled";
-    return { ...unit, ports: [{ what: "node exporter", port, udp: false, option, reach: "private" }] };
+    return {
+      ...unit,
+      ports: [{ what: "node exporter", host: listenAddress, port, udp: false, option, reach: "private" }],
+    };
   }
   const name = getServiceName(spec, kind);
   const { port } = spec.observability[kind];
@@ -128,13 +134,16 @@ export function planServiceUnit(spec: ClusterSpec, plan: Plan, kind: ServiceKind
     grafana: () => planGrafana(spec, sources, grafanaPassword(spec), placement),
   }[kind]();
   const unit = toUnit(spec, service, binaries[kind] ?? kind);
-  const ports: HostPort[] = [{ what: kind, port, udp: false, option: `observability.${kind}.port`, reach: "loopback" }];
+  const ports: HostPort[] = [
+    { what: kind, host: "127.0.0.1", port, udp: false, option: `observability.${kind}.port`, reach: "loopback" },
+  ];
   return { ...unit, ports, files: { ...unit.files, ...(scrapesIssuedTls && caFile) } };
 }
 
 const caFile = { [fileNames.caFile]: { from: "certificate-authority" } };
 
-function planBalancerUnit(spec: ClusterSpec, { nodes }: Plan): PlannedUnit {
+/** Clients may come from any network, so only the metrics use `metricsAddress`. */
+function planBalancerUnit(spec: ClusterSpec, { nodes }: Plan, metricsAddress: string): PlannedUnit {
   const directory = unitConfigDirectory(getServiceName(spec, "load-balancer"));
   const { nginx } = spec.target.hosts.binaries;
   const verifies = usesIssuedApiCertificates(spec);
@@ -147,15 +156,16 @@ function planBalancerUnit(spec: ClusterSpec, { nodes }: Plan): PlannedUnit {
     // Standard output is a socket, which nginx cannot open.
     accessLog: "syslog:server=unix:/dev/log,nohostname",
     status,
+    metrics: { address: metricsAddress, port: metricsPorts.loadBalancer },
     ...(verifies && { nodeAuthority: { file: `${directory}/${fileNames.caFile}`, name: sharedNodeName } }),
   });
   const unit = toUnit(spec, service, "quorumkit-node");
   const hasExporter = getEnabledServices(spec).nginxExporter === true;
   const statusUrl = `http://${status.address}:${status.port}/stub_status`;
   const ports = [...service.ports, ...(hasExporter ? [{ name: "nginx exporter", port: metricsPorts.nginx }] : [])];
-  // The load balancer rejects a reload that changes these paths. A different unit file restarts it instead.
+  // The load balancer rejects a reload that changes these paths or this address. A different unit file restarts it instead.
   const { enabled, certFile, keyFile } = spec.loadBalancer.tls;
-  const revision = checksumOf({ nginx, certificate: enabled && { certFile, keyFile } });
+  const revision = checksumOf({ nginx, metricsAddress, certificate: enabled && { certFile, keyFile } });
   return {
     ...unit,
     programs: nginx === undefined ? ["nginx"] : [],
@@ -163,14 +173,15 @@ function planBalancerUnit(spec: ClusterSpec, { nodes }: Plan): PlannedUnit {
     environment: hasExporter ? { NGINX_STATUS_URL: statusUrl, NGINX_METRICS_PORT: String(metricsPorts.nginx) } : {},
     files: { ...unit.files, ...(verifies && caFile) },
     reloads: true,
-    reloadMetrics: `http://127.0.0.1:${metricsPorts.loadBalancer}/metrics`,
+    reloadMetrics: `http://${toConnectHost(metricsAddress)}:${metricsPorts.loadBalancer}/metrics`,
     healthCheck: statusUrl,
     settings: { ...unit.settings, ...lowPortSettings, [revisionSetting]: revision },
     ports: ports.map(({ name, port }) => {
       const isPublic = name.startsWith("http");
       const option = isPublic ? `load_balancer.${name}_port` : "the roles of the host";
       const reach = isPublic ? "public" : name === "status" ? "loopback" : "private";
-      return { what: `load balancer ${name}`, port, udp: false, option, reach };
+      const host = { public: "0.0.0.0", private: metricsAddress, loopback: status.address }[reach];
+      return { what: `load balancer ${name}`, host, port, udp: false, option, reach };
     }),
   };
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { planLosses } from "../../plan/planner/planner.ts";
 import { describeLosses } from "../../plan/planner/table.ts";
+import { getHostListeners } from "./listeners.ts";
 import { getNodeRequirements, planNodeUnit } from "./nodes.ts";
 import { formatMonitoringTunnel, formatScrapeConfig, listPrivatePorts } from "./outputs.ts";
 import { type HostClusterPlan, planHostCluster } from "./spec.ts";
@@ -135,6 +136,7 @@ test("rejects what hosts cannot deploy, and names the option", () => {
     ["target.hosts.list.2.address", toArgs([a, b, { ...c, address: "10.0.0.1" }])],
     ["target.hosts.list.0.address", toArgs([{ ...a, address: "127.0.0.1" }])],
     ["target.hosts.list.0.address", toArgs([{ ...a, address: "a.example" }], {}, { firewall: { enabled: true } })],
+    ["target.hosts.list.0.address", toArgs([{ ...a, address: "a.example" }], {}, { listenOn: "address" })],
     ["target.hosts.list.0.roles", toArgs([{ ...a, roles: ["member", "gateway"] }, b, c])],
     ["load_balancer.enabled", toArgs([a], { loadBalancer: { enabled: true } })],
     ["observability.prometheus.enabled", toArgs([a], { observability: { prometheus: { enabled: true } } })],
@@ -170,4 +172,50 @@ test("warns about paths in the temporary directories, which are private to a uni
   const { warnings } = planHostCluster(toArgs([a], { storage: { dataDir: "/tmp/data", tempDir: "/var/tmp" } }));
   const paths = warnings.filter(({ rule }) => rule === "unit-has-private-tmp").map(({ path }) => path);
   assert.deepEqual(paths, ["storage.data_dir"]);
+});
+
+test("with listen_on: address, only the load balancer's clients and two ports of Weaviate use all addresses", () => {
+  const listWildcards = ({ hosts }: HostClusterPlan) =>
+    new Set(hosts.flatMap(({ ports }) => ports).flatMap(({ host, what }) => (host === "0.0.0.0" ? [what] : [])));
+  const more = { system: "grape", loadBalancer: { access: { metricsNetworks: ["10.0.0.0/8"] } } };
+  const planned = plan([edge, a, b, c], more, { listenOn: "address" });
+  const expected = ["load balancer http", "load balancer https", "weaviate grpc", "weaviate data"];
+  assert.deepEqual(listWildcards(planned), new Set(expected));
+  assert.deepEqual(
+    planned.plan.nodes.map(({ config }) => config.api.host),
+    ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.9"],
+  );
+  const { "load-balancer": balancer, "node-exporter": exporter } = planned.hosts[0]?.units ?? {};
+  assert.equal(exporter?.healthCheck, "http://10.0.0.9:9100/");
+  assert.equal(balancer?.reloadMetrics, "http://10.0.0.9:9101/metrics");
+  assert.match(JSON.stringify(balancer.files), /proxy_pass http:\/\/10\.0\.0\.9:9101;/);
+
+  const byDefault = plan([edge, a, b, c], more);
+  assert.ok(byDefault.hosts.every(({ ports }) => ports.every(({ host }) => !host.startsWith("10."))));
+  assert.notDeepEqual(byDefault.hosts[0]?.units["load-balancer"]?.settings, balancer.settings, "it must restart");
+});
+
+test("a warning names each port that is open without authentication", () => {
+  const listOpen = (...args: Parameters<typeof toArgs>) =>
+    planHostCluster(toArgs(...args))
+      .warnings.filter(({ rule }) => rule === "host-ports-are-protected")
+      .map(({ message }) => /hosts: (.*)\. Fix/.exec(message)?.[1]);
+  const firewall = { enabled: true };
+  assert.deepEqual(listOpen([a, b, c, edge], { system: "grape" }), [
+    "8300 (weaviate raft), 8301 (weaviate raft-rpc), 8382 (weaviate gossip), 9091 (metrics), 9100 (node exporter), " +
+      "9101 (load balancer metrics), 9113 (load balancer nginx exporter)",
+  ]);
+  assert.deepEqual(listOpen([a, b, c, edge], { system: "grape" }, { firewall }), []);
+  assert.deepEqual(listOpen([a, b, c, edge], { system: "grape" }, { listenOn: "address" }), []);
+  assert.deepEqual(listOpen([a, b, { ...c, address: "203.0.113.3" }], {}, { listenOn: "address" }), ["9090 (metrics)"]);
+  const withoutAuth = { security: { auth: { enabled: false } } };
+  assert.deepEqual(listOpen([a, b, c, edge], withoutAuth, { firewall }), ["443 (load-balancer)"]);
+});
+
+test("the listeners include the exporters", () => {
+  const listeners = getHostListeners(plan([a, b, c, edge], {}, { firewall: { enabled: true } }));
+  assert.deepEqual(
+    listeners.find(({ port }) => port === 9100),
+    { what: "node exporter", host: "0.0.0.0", port: 9100, needs: "no authentication, closed by the firewall" },
+  );
 });

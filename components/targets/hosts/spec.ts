@@ -11,6 +11,7 @@ import { type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { privateTmpWarnings } from "../../plan/unit-sandbox.ts";
 import { type FirewallKind, planFirewallUnit } from "./firewall.ts";
+import { openPortWarnings } from "./listeners.ts";
 import { getNodeId, type Host, hostsPlacement } from "./nodes.ts";
 import { hostProblems, portProblems } from "./problems.ts";
 import {
@@ -86,18 +87,20 @@ export function planHostCluster(args: Readonly<Record<string, unknown>>): Valida
   const hosts = spec.target.hosts.list.map((host) => planHost(spec, plan, host));
   const further = [...configProblems(plan), ...hosts.flatMap((host) => portProblems(host, host.ports))];
   if (further.length > 0) return { value: undefined, errors: further, warnings };
-  return { value: { spec, plan, hosts }, errors: [], warnings: [...warnings, ...privateTmpWarnings(spec)] };
+  const value = { spec, plan, hosts };
+  return { value, errors: [], warnings: [...warnings, ...privateTmpWarnings(spec), ...openPortWarnings(value)] };
 }
 
 function planHost(spec: ClusterSpec, plan: Plan, host: Host): PlannedHost {
   const node = plan.nodes.find(({ id }) => id === getNodeId(spec, host));
-  const services = listServiceKinds(spec, host).map((kind) => [kind, planServiceUnit(spec, plan, kind)] as const);
+  const services = listServiceKinds(spec, host).map((kind) => [kind, planServiceUnit(spec, plan, host, kind)] as const);
   const nodePorts = (node?.endpoints ?? []).map(({ purpose, host: bound, port, option, engine }): HostPort => {
     // Clients that reached a node directly would bypass the load balancer's limits and access rules.
     const isPublic = purpose.startsWith("api") && !spec.loadBalancer.enabled;
     const reach = isLoopback(bound) ? "loopback" : isPublic ? "public" : "private";
     return {
       what: purpose.replace("engine-", `${engine?.name ?? ""} `),
+      host: bound,
       port,
       udp: engine?.udp ?? false,
       option,
