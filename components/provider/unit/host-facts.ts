@@ -81,6 +81,10 @@ export async function readHostFacts(host: PreflightHost, paths: readonly string[
     "[ -d /run/systemd/system ] || echo missing systemd",
     each(commands, `command -v "$x" >/dev/null || echo "missing $x"`),
     each(requires, `[ -e "$x" ] || echo "missing $x"`),
+    each(
+      host.listenAddress === undefined ? [] : [host.listenAddress],
+      `grep -B1 'host LOCAL' /proc/net/fib_trie | grep -qwF "$x" || echo "missing an interface with the address $x (target.hosts.listen_on)"`,
+    ),
     each(installed, `[ -e "$x" ] || echo upload`),
     each(paths, `while [ ! -e "$x" ]; do x=$(dirname "$x"); done; echo disk $(df -Pk "$x" | tail -n 1)`),
     each(member ? stateFiles.map((file) => join(member.dataDirectory, file)) : [], `[ -e "$x" ] && echo data`),

@@ -222,6 +222,7 @@ function toPreflightHost(spec: ClusterSpec, host: PlannedHost) {
     name,
     programs: [...programs, ...units.flatMap((unit) => unit.programs)],
     gpus,
+    listenAddress: spec.target.hosts.listenOn === "address" ? host.address : undefined,
     member: node?.role === "member" ? { id: node.id, dataDirectory: node.dataDirectory } : undefined,
     units: [...(node === undefined ? [] : [node.id]), ...units.map((unit) => unit.name)],
     ports: ports.map(({ port, udp, option }) => ({ port, udp, option })),

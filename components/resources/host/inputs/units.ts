@@ -59,6 +59,8 @@ export const preflightHostSchema = defineInputs({
   member: z.object({ id: z.string(), dataDirectory: z.string() }).optional(),
   /** The names of the cluster's units on it, which may already use the ports. */
   units: z.array(z.string()),
+  /** The IP address that those units bind to, which one of its interfaces must have. */
+  listenAddress: z.string().optional(),
   /** The ports that those units need, each with the option that sets it. */
   ports: z.array(z.object({ port: z.int(), udp: z.boolean(), option: z.string() })),
   /** The TCP ports at which the other members must reach its member. */
