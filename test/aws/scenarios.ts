@@ -66,6 +66,7 @@ export const scenarios: Record<string, () => unknown> = {
       zone: "orders.example.com",
       readHost: "read.orders.example.com",
       createZone: true,
+      certificate: "acm",
       mode: "stretched",
       checkInterval: "30s",
       regions: [

@@ -1,12 +1,5 @@
 /** Plans the global stack's AWS resources from the shared spec alone: no regional stack is read or required. Pure. */
-import {
-  type ClusterSpec,
-  type Problem,
-  type Region,
-  regionsWithData,
-  type Validation,
-  without,
-} from "@quorumkit/schema";
+import { type ClusterSpec, type Problem, type Region, regionsWithData, type Validation } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
@@ -125,7 +118,7 @@ function planRecords(context: PlanContext): RegionRecordsArgs | undefined {
   const { spec, problems, reject } = context;
   const { dns, mode } = spec.regions;
   if (dns === undefined || mode === undefined) return undefined;
-  const { nearest, ...options } = without(dns, ["certificate"]) as typeof dns;
+  const { nearest, ...options } = dns;
   const served = regionsWithData(spec.regions);
   for (const name of Object.keys(nearest).filter((key) => !served.some((region) => region.name === key))) {
     reject(`regions.dns.nearest.${name}`, `no region that stores data is named ${name}`, "a name from regions.list");

@@ -169,6 +169,14 @@ test("creates a zone on request, protects it and enables accelerated recovery", 
   assert.deepEqual(await resolveOutput(result.nameServers), ["ns.example.net"]);
 });
 
+test("a new zone gets a CAA record only if ACM issues the certificates", async () => {
+  const options = { host: "a.orders.example.com", zone: "example.com", createZone: true };
+  const { getResource } = await deploy({ ...options, certificate: "acm" });
+  const record = { zoneId: "ZMADE", name: "example.com", type: "CAA", records: ['0 issue "amazon.com"'] };
+  assert.partialDeepStrictEqual(getResource("r-caa").inputs, record);
+  assert.doesNotMatch((await deploy({ ...options, certificate: "kit" })).list.join(), /caa/);
+});
+
 test("keeps a zone that an earlier release created implicitly, with the same name and inputs", async () => {
   const implicit = { zoneId: "ZMADE", name: "example.com", tags: expectedTags };
   const { getResource, result } = await deploy({}, withZones(companyZone, implicit));

@@ -7,7 +7,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 import { formatCoordinates, type RegionLocation } from "./geoproximity.ts";
 
-export const childNames = ["zone", "soa", "check", "record", "alias"] as const;
+export const childNames = ["zone", "soa", "caa", "check", "record", "alias"] as const;
 
 export type ChildName = (typeof childNames)[number];
 
@@ -43,6 +43,8 @@ export interface RegionRecordsArgs extends ZoneOptions {
   readHost?: string | undefined;
   /** Routes `readHost` by location and capacity instead of by latency, and only to these regions. Keyed by region name. */
   geoproximity?: Record<string, RegionLocation> | undefined;
+  /** With `acm`, a zone that `createZone` creates gets a CAA record that allows only Amazon's CA. */
+  certificate?: NonNullable<ClusterSpec["regions"]["dns"]>["certificate"];
   /** The TTL of the records, at most `60s`. Default: `30s`. */
   ttl?: string;
   /** The interval between health checks. Default: `10s`. */
@@ -63,7 +65,7 @@ export const timingSchema = z
 
 const schema = dns
   .unwrap()
-  .omit({ certificate: true, nearest: true })
+  .omit({ nearest: true })
   .extend({
     mode: mode.unwrap(),
     regions: z

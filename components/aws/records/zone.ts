@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
 import { createChild } from "../children.ts";
 import { tags } from "../tags.ts";
-import { type ChildName, getParentDomain, type ZoneOptions } from "./spec.ts";
+import { type ChildName, getParentDomain, type RegionRecordsArgs, type ZoneOptions } from "./spec.ts";
 
 /** Distinguishes a zone that `createZone` requested from one that an earlier release created implicitly. */
 const explicitTag = "quorumkit.io/explicit-zone";
@@ -26,12 +26,13 @@ export function getZoneId(options: ZoneOptions, opts?: pulumi.InvokeOptions): pu
   return pulumi.output(zoneId ?? (zone === undefined ? findImplicitZone(host, opts) : findNamedZone(zone, opts)));
 }
 
-export function provideZone(parent: Parent<ChildName>, options: ZoneOptions): HostedZone {
+export function provideZone(parent: Parent<ChildName>, options: RegionRecordsArgs): HostedZone {
   const { host, zone, zoneId, createZone } = options;
   const opts = { parent: parent.component };
   if (createZone === true && zone !== undefined) {
     const created = manageZone(parent, zone, { [explicitTag]: "true" });
     shortenNegativeCaching(parent, created);
+    if (options.certificate === "acm") allowAcm(parent, created);
     return created;
   }
   if (zone !== undefined || zoneId !== undefined) return { zoneId: getZoneId(options, opts), nameServers: [] };
@@ -65,6 +66,11 @@ function shortenNegativeCaching(parent: Parent<ChildName>, { zoneId, name, prima
   const value = pulumi.interpolate`${primaryNameServer}. awsdns-hostmaster.amazon.com. 1 7200 900 1209600 86400`;
   const record = { zoneId, name, type: "SOA", ttl: 60, records: [value], allowOverwrite: true };
   createChild(parent, DnsRecord, ["soa"], record, { retainOnDelete: true });
+}
+
+/** A zone without a CAA record inherits that of its parent domain, which may allow only other CAs. */
+function allowAcm(parent: Parent<ChildName>, { zoneId, name }: Zone): void {
+  createChild(parent, DnsRecord, ["caa"], { zoneId, name, type: "CAA", ttl: 300, records: ['0 issue "amazon.com"'] });
 }
 
 async function findNamedZone(name: string, opts?: pulumi.InvokeOptions): Promise<string> {
