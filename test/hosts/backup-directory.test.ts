@@ -1,13 +1,18 @@
-/** Three members back up to a directory, on hosts whose login prints a greeting. The tests run in order. */
+/**
+ * Three members have their data, models and backups on separate mounts, on hosts whose login prints a greeting. The tests run in
+ * order.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { connect } from "../procedures/cluster.ts";
 import { createHostsProject, HostStack } from "../procedures/targets/hosts.ts";
 import { run } from "../support/command.ts";
+import { requestJson } from "../support/json-request.ts";
+import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
-import { createHostNetwork } from "../systemd/host.ts";
+import { createHostNetwork, mountDisk } from "../systemd/host.ts";
 
 const cleanup = new AsyncDisposableStack();
 let stack: HostStack;
@@ -48,11 +53,16 @@ async function waitForHealth(expected: RegExp): Promise<void> {
 before(async () => {
   const share = await createShare();
   const backup = { enabled: true, storage: { type: "filesystem", path: "/mnt/nas/backups" } };
+  const hosts = { firewall: { enabled: false }, listen_on: "address", keep_data: false };
   stack = await HostStack.init(cleanup.use(await createHostNetwork()), {
     project: await createHostsProject(cleanup),
-    options: { system: "coordinator", backup, target: { hosts: { firewall: { enabled: false } } } },
+    options: { system: "ollamamax", backup, model_servers: { keep_models: false }, target: { hosts } },
     members: 3,
   });
+  for (const { host } of stack.list) {
+    await mountDisk(host, "/srv/data");
+    await mountDisk(host, "/srv/data/models");
+  }
   await runOnAll(`mknod /dev/share b ${share}; mkdir /disk /mnt/nas; mount --bind /disk /mnt/nas
     sed -i '1i printf Welcome; trap "echo Goodbye" EXIT' /root/.bashrc`);
 });
@@ -79,6 +89,24 @@ test("a shared file system is accepted before the directory exists", async () =>
   assert.doesNotMatch((await runOnAll("ls -AR /mnt/nas")).join(), /probe/);
 });
 
+test("a model is copied to the models disk of another member, which runs it", async () => {
+  await using tunnels = new AsyncDisposableStack();
+  const source = stack.getHost(stack.first);
+  const ollama = tunnels.adopt(await source.forward(11_434), ({ close }) => close());
+  await until("Ollama responds", 60_000, () => requestJson(`${ollama.address}/api/version`));
+  await provideTinyModel(ollama.address);
+  const target = await until("another member has the model", 240_000, async () => {
+    for (const host of stack.others(stack.first).map((member) => stack.getHost(member))) {
+      if ((await host.run("find /disks/models -type f")).includes("/tiny/latest")) return host;
+    }
+    return undefined;
+  });
+  const { address } = tunnels.adopt(await target.forward(11_434), ({ close }) => close());
+  const body = { model: "tiny", prompt: "a", stream: false };
+  assert.equal((await requestJson(`${address}/api/generate`, { method: "POST", body })).status, 200);
+  for (const text of await runOnAll("systemctl show -p NRestarts 'quorumkit-*'")) assert.match(text, /NRestarts=0/);
+});
+
 test("without the share, health is degraded and a preview warns, until it is mounted again", async () => {
   await restartAround("umount /mnt/nas; install -d -o quorumkit /mnt/nas/backups");
   await waitForHealth(/"degraded".*earlier backups are missing/);
@@ -89,7 +117,8 @@ test("without the share, health is degraded and a preview warns, until it is mou
   await waitForHealth(/"status":"healthy"/);
 });
 
-test("a destroy stops the members in spite of the greeting", async () => {
+test("a destroy stops the members in spite of the greeting, and empties their data disks", async () => {
   await stack.shell("pulumi destroy --skip-preview");
   assert.doesNotMatch((await runOnAll("systemctl list-units 'quorumkit-*'")).join(), /quorumkit/);
+  assert.doesNotMatch((await runOnAll("find /disks/data -type f")).join(), /disks/);
 });

@@ -7,8 +7,11 @@ import { folderFor } from "../support/temporary.ts";
 import { createHostNetwork } from "../systemd/host.ts";
 import { addAlertmanagerTemplates, createToolCache } from "./programs.ts";
 
-/** Runs before the clean-up of the page would remove the monitoring host's units. */
-const checkMonitoring = `npx() {
+/**
+ * Runs before the clean-up of the page would remove the units. Prometheus must reach all targets, although only sshd and the
+ * load balancers listen on all addresses.
+ */
+const checkListeners = `npx() {
   if [ "$2" = stop ]; then
     $(pulumi stack output monitoringTunnel) &
     curl -fsS --retry 10 --retry-connrefused localhost:3000/api/health
@@ -17,6 +20,9 @@ const checkMonitoring = `npx() {
       [ "$up" = 12 ] && break || sleep 1
     done
     [ "$up" = 12 ]
+    for namespace in $NETWORK_NAMESPACES; do
+      nsenter --net="$namespace" ss -Hlntu | awk '$5 ~ /^(0.0.0.0|\\*|\\[::\\]):/ && $5 !~ /:(22|80|443)$/ { print; found = 1 } END { exit found }'
+    done
   fi
   command npx "$@"
 }`;
@@ -30,8 +36,15 @@ test("the quick start for Linux hosts", async (t) => {
   await writeFile(config, `IdentityFile ${network.identityFile}\nUserKnownHostsFile ${network.knownHostsFile}\n`);
   await runPage(t, "docs/quickstart/hosts.md", {
     hostNetwork: true,
-    setUp: checkMonitoring,
+    setUp: checkListeners,
     standIns: { ssh: `exec /usr/bin/ssh -F ${config} "$@"` },
-    env: { ...(await createToolCache(join(folder, "cache"))), HOST_A: a.address, HOST_B: b.address, HOST_C: c.address },
+    env: {
+      ...(await createToolCache(join(folder, "cache"))),
+      HOST_A: a.address,
+      HOST_B: b.address,
+      HOST_C: c.address,
+      STATE_URL: `file://${folder}`,
+      NETWORK_NAMESPACES: [a, b, c].map((host) => host.findNetworkNamespace()).join(" "),
+    },
   });
 });

@@ -4,14 +4,30 @@ import type { SystemName } from "@quorumkit/schema";
 import { connect, type Member } from "../procedures/cluster.ts";
 import type { Deployment } from "../procedures/deployment.ts";
 import { type Procedure, procedures } from "../procedures/procedures.ts";
+import type { Environment } from "../procedures/stack.ts";
 import { defineProcedures, sampleFor } from "../procedures/suite.ts";
 import { type HostStack, startHosts } from "../procedures/targets/hosts.ts";
 import { until } from "../support/until.ts";
+import { mountDisk } from "../systemd/host.ts";
 
 type HostDeployment = Deployment<HostStack>;
 
 export function defineHostTests(system: SystemName): void {
-  defineProcedures(startHosts, system, sampleFor(system, [...hostProcedures, ...procedures], 4));
+  defineProcedures(startRentedHosts, system, sampleFor(system, [...hostProcedures, ...procedures], 4));
+}
+
+/** The first hosts have a data disk, and all listen as those of a new project do. The gate has the defaults. */
+async function startRentedHosts(shared: AsyncDisposableStack): Promise<Environment<HostStack>> {
+  const environment = await startHosts(shared);
+  return {
+    ...environment,
+    createStack: async (...args) => {
+      const stack = await environment.createStack(...args);
+      await Promise.all(stack.list.map(({ host }) => mountDisk(host, "/srv/data")));
+      await stack.edit({ target: { hosts: { listen_on: "address" } } });
+      return stack;
+    },
+  };
 }
 
 export const hostProcedures: readonly Procedure<HostStack>[] = [

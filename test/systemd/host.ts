@@ -22,7 +22,7 @@ import {
 } from "node:fs";
 import { createConnection } from "node:net";
 import { networkInterfaces } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { tryRun, run, type CommandResult } from "../support/command.ts";
 import { provideHostRoot } from "../support/debian-root.ts";
 import { freePorts } from "../support/ports.ts";
@@ -42,6 +42,8 @@ export interface SystemdHost {
   run: (command: string) => Promise<string>;
   /** Opens a tunnel to a port that listens only on the host's loopback interface. */
   forward: (port: number) => Promise<Tunnel>;
+  /** Returns the file that nsenter needs to run this host's programs in its network. */
+  findNetworkNamespace: () => string;
   /** Kills all of its processes. Its files stay. */
   powerOff: () => Promise<void>;
   powerOn: () => Promise<void>;
@@ -132,9 +134,17 @@ export async function createHostNetwork(): Promise<HostNetwork> {
     };
     resources.defer(powerOff);
     await powerOn();
-    return { address, sshPort: 22, ...files, ...ssh, powerOff, powerOn, changeAddress };
+    const findNetworkNamespace = () => `/proc/${booted?.pid ?? 0}/ns/net`;
+    return { address, sshPort: 22, ...files, ...ssh, findNetworkNamespace, powerOff, powerOn, changeAddress };
   };
   return { ownAddress: `${prefix}.1`, ...files, addHost, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+}
+
+/** Makes a directory a mount point, also after a reboot. As with a disk, it cannot be removed, and no rename crosses it. */
+export async function mountDisk(host: SystemdHost, directory: string): Promise<void> {
+  const disk = `/disks/${basename(directory)}`;
+  await host.run(`mkdir -p ${disk} ${directory}; echo '${disk} ${directory} none bind' >> /etc/fstab
+    systemctl daemon-reload; mount ${directory}`);
 }
 
 type KeyFiles = Pick<SystemdHost, "identityFile" | "knownHostsFile">;

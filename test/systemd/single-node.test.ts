@@ -329,6 +329,14 @@ test("writes a log file in a host folder without changing the folder's permissio
   assert.match(await host.run("cat /var/log/orders.log"), /ready/);
 });
 
+test("the unit can write to a directory in /home that an option names, and to no other", async () => {
+  await host.run("install -d -o quorumkit /home/logs /home/other");
+  await up({ monitoring: { log_file: "/home/logs/orders.log" } });
+  assert.match(await host.run("cat /home/logs/orders.log"), /ready/);
+  const { stderr } = await host.attempt(`nsenter --target ${await mainPid()} --mount touch /home/other/probe`);
+  assert.match(stderr, /Read-only file system/);
+});
+
 test("destroy stops, disables and removes the unit but keeps the data, which the next up reuses", async () => {
   await project.write(name, cluster());
   await stack.destroy({ color: "never" });
