@@ -22,14 +22,20 @@ export function getHomeSettings(paths: readonly (string | undefined)[]): Record<
 }
 
 /** Lists the paths on the host that a node writes to, excluding files that it may only need to read. */
-export function listWritablePaths(config: NodeConfig): Record<"own" | "backups" | "shared" | "files", string[]> {
+export function listWritablePaths(
+  config: NodeConfig,
+): Record<"own" | "volumes" | "backups" | "shared" | "files", string[]> {
   const written = listPaths(nodeConfigSchema, config, "writes");
   const ofKind = (...kinds: string[]) => written.filter(({ kind }) => kinds.includes(kind)).map(({ path }) => path);
   const outsideTmp = (paths: readonly string[]) => [...new Set(paths)].filter((path) => !isWithin(path, "/tmp"));
   const backups = [backupFolder(config) ?? [], copyDirectories(config)].flat();
   const own = [config.storage.dataDir, ...ofKind("directory", "optional-directory")];
+  const { engine } = getWorkload(config.system);
+  const volumes = engine?.settings(config).managed === true ? engine.volumes : [];
   return {
     own: outsideTmp(own.filter((path) => !backups.includes(path))),
+    // They are in the data directory, but each may be a mount or a link to another disk.
+    volumes: outsideTmp(volumes.map((volume) => volumePath(volume, config.storage.dataDir))),
     backups: outsideTmp(backups),
     shared: outsideTmp(listPaths(nodeConfigSchema, config, "shares").map(({ path }) => path)),
     files: outsideTmp(ofKind("file")),
@@ -38,14 +44,8 @@ export function listWritablePaths(config: NodeConfig): Record<"own" | "backups" 
 
 /** Returns the settings of a node's unit that follow from its paths. */
 export function getPathSettings(config: NodeConfig): Record<string, string> {
-  const { dataDir } = config.storage;
-  const { engine } = getWorkload(config.system);
-  const volumes = engine?.settings(config).managed === true ? engine.volumes : [];
-  const mounts = new Set([
-    dataDir,
-    ...listWritablePaths(config).own,
-    ...volumes.map((each) => volumePath(each, dataDir)),
-  ]);
+  const { own, volumes } = listWritablePaths(config);
+  const mounts = new Set([config.storage.dataDir, ...own, ...volumes]);
   const named = listAllPaths(nodeConfigSchema, config).map(({ path }) => path);
   return {
     // On an unmounted disk the node would start empty.

@@ -41,6 +41,11 @@ test("a model server's directory is writable if it exists, and keeps its owner",
   assert.doesNotMatch(createDirectoriesScript(inputs, read(options)), /ollama/);
 });
 
+test("the managed model server's directory is given to the service user, because it may be a new disk", () => {
+  const config = read({ system: "ollamamax", inference: { model_server: { managed: true } } });
+  assert.match(createDirectoriesScript(inputs, config), /^install -d .*-o quorumkit .* \/srv\/data\/models$/m);
+});
+
 test("home directories are hidden unless an option names a path in one", async () => {
   assert.equal(await getSetting("ProtectHome", withModelsIn("/homework")), "yes");
   for (const options of [

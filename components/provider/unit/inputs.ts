@@ -29,7 +29,7 @@ export async function renderNodeUnit(
     PATH: formatPath((await listPrograms(inputs)).map(({ directory }) => directory)),
     QUORUMKIT_ADMISSION_FILE: join(unitConfigDirectory(id), admissionFile),
   };
-  const { own, shared } = listWritablePaths(config);
+  const { own, volumes, shared } = listWritablePaths(config);
   const unit = renderUnit({
     nodeId: id,
     system: config.system,
@@ -39,7 +39,7 @@ export async function renderNodeUnit(
     environment,
     user: inputs.serviceUser,
     writable: listWritableDirectories(config),
-    optional: [...copyDirectories(config), ...shared.filter((path) => !own.includes(path))],
+    optional: [...copyDirectories(config), ...volumes, ...shared.filter((path) => !own.includes(path))],
     restartSeconds: toSeconds(inputs.restartDelay),
     stopSeconds: toSeconds(inputs.stopTimeout),
     memoryMax: inputs.memoryMax,
@@ -52,12 +52,12 @@ export async function renderNodeUnit(
 
 /** Returns a script that creates what the node writes to. */
 export function createDirectoriesScript({ serviceUser }: NodeUnitInputs, config: NodeConfig): string {
-  const { own, backups, files } = listWritablePaths(config);
+  const { own, volumes, backups, files } = listWritablePaths(config);
   // An existing directory keeps its permissions: it may be a mount, or /var/log.
   const kept = [...backups, ...files.map((file) => dirname(file))];
   const ownerFlags = `-o ${serviceUser} -g ${serviceUser}`;
   return [
-    ...own.map(shellQuote).map((path) => `install -d -m 0700 ${ownerFlags} ${path}`),
+    ...[...own, ...volumes].map(shellQuote).map((path) => `install -d -m 0700 ${ownerFlags} ${path}`),
     ...kept.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${ownerFlags} ${path}`),
     ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${ownerFlags} /dev/null ${path}`),
   ].join("\n");
@@ -65,8 +65,8 @@ export function createDirectoriesScript({ serviceUser }: NodeUnitInputs, config:
 
 /** Lists the writable directories, including the parents of writable files. */
 export function listWritableDirectories(config: NodeConfig): string[] {
-  const { own, backups, shared, files } = listWritablePaths(config);
-  return [...new Set([...own, ...backups, ...shared, ...files.map((file) => dirname(file))])];
+  const { own, volumes, backups, shared, files } = listWritablePaths(config);
+  return [...new Set([...own, ...volumes, ...backups, ...shared, ...files.map((file) => dirname(file))])];
 }
 
 export function toSeconds(duration: string): number {
