@@ -42,6 +42,7 @@ export function clientTlsOf({ loadBalancer, target }: Spec): "api" | "loadBalanc
 export const secureDefaultPaths = [
   "security.auth.enabled",
   "monitoring.metricsHost",
+  "p2p.discovery.mdns.enabled",
   "api.tls.enabled",
   "loadBalancer.tls.enabled",
 ];
@@ -50,7 +51,7 @@ export const secureDefaultPaths = [
 export function secureDefaults(spec: Spec): Record<string, unknown> {
   const reach = getNetworkExposure(spec);
   if (reach === "machine") return {};
-  const { kind, kubernetes } = spec.target;
+  const { kind, kubernetes, hosts } = spec.target;
   const terminatesTlsElsewhere = kind === "kubernetes" && kubernetes.ingress.kind !== "none";
   // Metrics are unauthenticated. On other targets only the cluster's internal network reaches them.
   const sharesHostNetwork = kind === "single-node" || kind === "local-cluster";
@@ -59,6 +60,8 @@ export function secureDefaults(spec: Spec): Record<string, unknown> {
     ...(sharesHostNetwork ? { monitoring: { metricsHost: "127.0.0.1" } } : {}),
     // Requests from the load balancer to the nodes cross the network too.
     ...(kind === "hosts" ? { api: { tls: { enabled: true } } } : {}),
+    // mDNS listens on all addresses, and the nodes already know each other.
+    ...(kind === "hosts" && hosts.listenOn === "address" ? { p2p: { discovery: { mdns: { enabled: false } } } } : {}),
     ...(reach === "network" && !terminatesTlsElsewhere ? { [clientTlsOf(spec)]: { tls: { enabled: true } } } : {}),
   };
 }

@@ -162,7 +162,7 @@ export const hosts = section(
     binaries: binaries.prefault({}),
     listenOn: option(z.enum(["all", "address"]).default("all"), {
       description:
-        "With `address`, the nodes and exporters listen only on their host's address, which must be an IP address of one of its interfaces. The load balancers always accept clients on all addresses.",
+        "With `address`, the nodes and exporters listen only on their host's address, which must be an IP address of one of its interfaces, and mDNS is off by default. The load balancers always accept clients on all addresses.",
       apply: "rolling",
       impact: [
         locksOut(
