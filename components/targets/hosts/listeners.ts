@@ -23,6 +23,8 @@ privateNetworks.addSubnet("172.16.0.0", 12);
 privateNetworks.addSubnet("192.168.0.0", 16);
 privateNetworks.addSubnet("100.64.0.0", 10);
 
+const mdns: Listener = { what: "mDNS over UDP", host: "0.0.0.0", port: 5353, needs: noCredential };
+
 function listListeners(spec: ClusterSpec, { node, units, ports }: PlannedHost): HostListener[] {
   const servicePorts = Object.values(units).flatMap((unit) => unit.ports);
   const services = servicePorts.flatMap(({ what, host, port, reach }): Listener[] => {
@@ -32,7 +34,9 @@ function listListeners(spec: ClusterSpec, { node, units, ports }: PlannedHost): 
     const scheme = what.split(" ").at(-1) ?? "";
     return [{ ...describeServicePort(spec, { name: balancerName, kind: balancerName }, scheme), host, port }];
   });
-  return [...services, ...getNodeListeners(node === undefined ? [] : [node])].map((listener) => ({
+  const runsP2p = node?.endpoints.some(({ purpose }) => purpose === "p2p") === true;
+  const discovery = runsP2p && spec.p2p.discovery.mdns.enabled ? [mdns] : [];
+  return [...services, ...getNodeListeners(node === undefined ? [] : [node]), ...discovery].map((listener) => ({
     ...listener,
     isPrivate: ports.some(({ port, reach }) => port === listener.port && reach === "private"),
   }));
@@ -72,8 +76,13 @@ export function openPortWarnings({ spec, hosts }: HostClusterPlan): Problem[] {
     ),
     ...warn(
       "security.auth.enabled",
-      open.filter(({ isPrivate }) => !isPrivate),
+      open.filter(({ isPrivate, what }) => !isPrivate && what !== mdns.what),
       "enable authentication",
+    ),
+    ...warn(
+      "p2p.discovery.mdns.enabled",
+      open.filter(({ what }) => what === mdns.what),
+      "disable mDNS, which hosts do not need",
     ),
   ];
 }

@@ -208,6 +208,8 @@ test("a warning names each port that is open without authentication", () => {
   assert.deepEqual(listOpen([a, b, c, edge], { system: "grape" }, { firewall }), []);
   assert.deepEqual(listOpen([a, b, c, edge], { system: "grape" }, { listenOn: "address" }), []);
   assert.deepEqual(listOpen([a, b, { ...c, address: "203.0.113.3" }], {}, { listenOn: "address" }), ["9090 (metrics)"]);
+  assert.deepEqual(listOpen([a, b, c], { system: "ollamamax" }, { firewall }), ["5353 (mDNS over UDP)"]);
+  assert.deepEqual(listOpen([a, b, c], { system: "ollamamax" }, { listenOn: "address" }), []);
   const withoutAuth = { security: { auth: { enabled: false } } };
   assert.deepEqual(listOpen([a, b, c, edge], withoutAuth, { firewall }), ["443 (load-balancer)"]);
 });
