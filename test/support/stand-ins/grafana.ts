@@ -138,7 +138,7 @@ const server = createServer(({ url }, response) => {
   const [status, body] = responses[url ?? ""] ?? [404, { message: "this stand-in for Grafana has no such page" }];
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
 });
-server.listen(port);
+server.listen(port, process.env["GF_SERVER_HTTP_ADDR"]);
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
   process.once(signal, () => {
     server.close();
