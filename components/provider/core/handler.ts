@@ -28,7 +28,10 @@ export interface DiffResult {
 
 export interface Context {
   urn: string;
-  /** Logs a line under the resource, in both previews and updates. */
+  /**
+   * Logs a line under the resource, in both previews and updates. An info line that starts with `waiting` or `progress` is a
+   * status message: Pulumi shows it at once, and omits it from the final diagnostics.
+   */
   log: (severity: "info" | "warning", message: string) => Promise<void>;
   /** Aborted when the user cancels. */
   signal: AbortSignal;

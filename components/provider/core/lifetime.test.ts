@@ -4,8 +4,18 @@ import { once } from "node:events";
 import { createServer, type ServerHttp2Session } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import type { handleUnaryCall, sendUnaryData, ServerUnaryCall } from "@grpc/grpc-js";
-import { InFlightCalls, waitForEngineExit } from "./lifetime.ts";
+import { promisify } from "node:util";
+import {
+  type handleUnaryCall,
+  type sendUnaryData,
+  Server,
+  ServerCredentials,
+  type ServerUnaryCall,
+} from "@grpc/grpc-js";
+import engineGrpc from "@pulumi/pulumi/proto/engine_grpc_pb.js";
+import type engineMessages from "@pulumi/pulumi/proto/engine_pb.js";
+import emptyMessages from "google-protobuf/google/protobuf/empty_pb.js";
+import { connectEngine, InFlightCalls, waitForEngineExit } from "./lifetime.ts";
 
 test("waits until every in-flight call has responded", async () => {
   const pending: sendUnaryData<string>[] = [];
@@ -41,4 +51,24 @@ test("treats the engine as exited when nothing listens, not when a connection br
   engine.close();
   second.destroy();
   await end;
+});
+
+test("only lines about waiting and progress are omitted from the final diagnostics", async (t) => {
+  const ephemeral: string[] = [];
+  const record: handleUnaryCall<InstanceType<typeof engineMessages.LogRequest>, unknown> = ({ request }, callback) => {
+    if (request.getEphemeral()) ephemeral.push(request.getMessage());
+    callback(null, new emptyMessages.Empty());
+  };
+  const engine = new Server();
+  engine.addService(engineGrpc.EngineService, { log: record });
+  const port = await promisify(engine.bindAsync.bind(engine))("127.0.0.1:0", ServerCredentials.createInsecure());
+  t.after(() => {
+    engine.forceShutdown();
+  });
+  const log = connectEngine(`127.0.0.1:${port}`);
+  await log("urn", "info", "waiting: orders-1: not ready");
+  await log("urn", "info", "progress: 5 keys");
+  await log("urn", "info", "replacing pod orders-1");
+  await log("urn", "warning", "waiting for the other regions");
+  assert.deepEqual(ephemeral, ["waiting: orders-1: not ready", "progress: 5 keys"]);
 });

@@ -65,6 +65,9 @@ type Severity = "info" | "warning";
 
 export type Log = (urn: string, severity: Severity, message: string) => Promise<void>;
 
+/** Lines that an operation repeats while it runs. In the final diagnostics they would bury the error. */
+const statusLine = /^(?:waiting|progress)\b/;
+
 /** Connects to the engine at the address that it passed to the plugin. Without an address, logs go to stderr. */
 export function connectEngine(address: string | undefined): Log {
   if (address === undefined) {
@@ -79,6 +82,7 @@ export function connectEngine(address: string | undefined): Log {
     request.setUrn(urn);
     request.setMessage(message);
     request.setSeverity(severity === "info" ? engineMessages.LogSeverity.INFO : engineMessages.LogSeverity.WARNING);
+    request.setEphemeral(severity === "info" && statusLine.test(message));
     // A failure to log must not fail the update.
     return new Promise((resolve) => {
       client.log(request, () => {
