@@ -4,6 +4,9 @@ import type { ClusterSpec } from "@quorumkit/schema";
 /** Values of the label `app.kubernetes.io/component`. */
 export type PodComponent = "node" | "gateway" | "load-balancer" | "prometheus" | "alertmanager" | "grafana" | "backup";
 
+/** The node's container in the pods of members and gateways. An injected sidecar may come before it. */
+export const nodeContainerName = "node";
+
 /** Annotation on member pods that changes if they must be recreated. The provider reads it. */
 export const rolloutAnnotation = "quorumkit.io/checksum";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readPod, type Pod } from "./objects.ts";
-import { extractErrorLines, countRestarts, diagnosePod } from "./pod-diagnosis.ts";
+import { extractErrorLines, countRestarts, diagnosePod, isNodeRunning } from "./pod-diagnosis.ts";
 import { FakeKubernetes, podObject, type PodOptions } from "./testing/fake-kubernetes.ts";
 
 const desired = { revision: "r1", rolls: "a" };
@@ -108,6 +108,38 @@ test("falls back to the log if a container left no message, and to the node if i
   assert.deepEqual(diagnosePod(ended, desired, 0)?.log, { container: "node", previous: true });
   const running = diagnosePod(await pod(container({ running: {} })), desired, 0);
   assert.deepEqual([running?.isRunning, running?.log], [true, { container: "node", previous: false }]);
+});
+
+describe("with an injected proxy as the first container", () => {
+  const running = (name: string, ready: boolean) => ({ name, ready, state: { running: {} } });
+
+  async function meshed(status: Record<string, unknown>): Promise<Pod> {
+    const found = await pod({ ready: false, status });
+    const containers = [{ name: "proxy", image: "proxy:1" }, ...found.spec.containers];
+    return { ...found, spec: { ...found.spec, containers } };
+  }
+
+  test("a node in a crash loop does not count as running", async () => {
+    const node = { name: "node", state: waiting("CrashLoopBackOff"), lastState: terminated(1) };
+    assert.equal(isNodeRunning(await meshed({ containerStatuses: [node, running("proxy", true)] })), false);
+  });
+
+  test("the log is the node's if the node is not ready", async () => {
+    const found = await meshed({ containerStatuses: [running("node", false), running("proxy", true)] });
+    assert.equal(isNodeRunning(found), true);
+    assert.deepEqual(diagnosePod(found, desired, 0)?.log, { container: "node", previous: false });
+  });
+
+  test("the proxy is named if it is the cause, also as an init container", async () => {
+    const log = { container: "proxy", previous: false };
+    for (const status of [
+      { containerStatuses: [running("node", true), running("proxy", false)] },
+      { phase: "Pending", initContainerStatuses: [running("proxy", false)] },
+    ]) {
+      const problem = diagnosePod(await meshed(status), desired, 0);
+      assert.deepEqual(problem, { text: "container proxy is not ready", recovery: "possible", log });
+    }
+  });
 });
 
 test("waits for a missing or terminating pod", async () => {

@@ -1,7 +1,7 @@
 /** Diagnoses why a pod is not ready. Pure. */
 import { mapAt } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
+import { nodeContainerName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { isPodReady, getPodRevision, type ContainerStatus, type Pod } from "./objects.ts";
 
 export interface PodProblem {
@@ -59,13 +59,20 @@ export function diagnosePod(pod: Pod | undefined, desired: DesiredPod, restarts:
   // Kubernetes replaces an outdated pod regardless of its health.
   if (!isUpToDate(pod, desired)) return { text: "its pod has not been replaced yet", recovery: "expected" };
   if (isPodReady(pod)) return undefined;
-  return diagnoseScheduling(pod) ?? diagnoseContainers(pod, restarts) ?? diagnosePhase(pod);
+  return diagnoseScheduling(pod) ?? diagnoseContainers(pod, restarts) ?? diagnoseSidecars(pod) ?? diagnosePhase(pod);
 }
 
-/** Returns whether the pod's first container, the node, is running. */
-export function isNodeRunning({ metadata, spec, status }: Pod): boolean {
-  const node = status.containerStatuses.find(({ name }) => name === spec.containers[0]?.name);
-  return metadata.deletionTimestamp === undefined && node?.state.running !== undefined;
+export function isNodeRunning(pod: Pod): boolean {
+  return pod.metadata.deletionTimestamp === undefined && findNodeStatus(pod)?.state.running !== undefined;
+}
+
+function findNodeStatus(pod: Pod): ContainerStatus | undefined {
+  return pod.status.containerStatuses.find(({ name }) => name === getNodeContainerName(pod));
+}
+
+/** An override may have renamed the container. */
+function getNodeContainerName({ spec: { containers } }: Pod): string | undefined {
+  return (containers.find(({ name }) => name === nodeContainerName) ?? containers[0])?.name;
 }
 
 export function countRestarts(pod: Pod | undefined): number {
@@ -121,15 +128,26 @@ function diagnoseContainer(
   };
 }
 
-function diagnosePhase({ spec, status: { phase, reason, message } }: Pod): PodProblem {
+/** Finds another container, such as a service mesh's proxy, that keeps the node from starting or the pod from being ready. */
+function diagnoseSidecars(pod: Pod): PodProblem | undefined {
+  const { initContainerStatuses, containerStatuses } = pod.status;
+  const candidates = [...initContainerStatuses, ...(findNodeStatus(pod)?.ready === true ? containerStatuses : [])];
+  const blocker = candidates.find(({ ready, state }) => !ready && state.running !== undefined);
+  if (blocker === undefined) return undefined;
+  const { name } = blocker;
+  return { text: `container ${name} is not ready`, recovery: "possible", log: { container: name, previous: false } };
+}
+
+function diagnosePhase(pod: Pod): PodProblem {
+  const { phase, reason, message } = pod.status;
   const why = [reason, message].filter((part) => part !== "").join(": ");
   if (phase !== "Running") return { text: `${phase}${why === "" ? "" : `: ${why}`}`, recovery: "possible" };
-  const [container] = spec.containers;
+  const container = getNodeContainerName(pod);
   return {
     text: "not ready",
     recovery: "possible",
     isRunning: true,
-    ...(container === undefined ? {} : { log: { container: container.name, previous: false } }),
+    ...(container === undefined ? {} : { log: { container, previous: false } }),
   };
 }
 

@@ -5,14 +5,13 @@ import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, minStopDelaySeconds } from "@quorumkit/schema";
 import { isClustered } from "../../../plan/clustered.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
+import { nodeContainerName } from "../../../plan/kubernetes-names.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
 import { directories } from "../placement.ts";
 import { containerSecurity, portName, toQuantity, toSeconds } from "../common.ts";
 import { admissionFile, configFile } from "./config.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, type MountedVolume, toVolumeMounts } from "./volumes.ts";
-
-export const containerName = "node";
 
 /** `node` represents its role, because the container is the same for all nodes of a role. */
 export function nodeContainer(
@@ -24,7 +23,7 @@ export function nodeContainer(
   const { requests, limits } = spec.resources;
   const lifecycle = planLifecycle(spec, node);
   return {
-    name: containerName,
+    name: nodeContainerName,
     image,
     imagePullPolicy,
     args: ["start", ...configArguments("$(POD_NAME)", node.role), "--watch"],

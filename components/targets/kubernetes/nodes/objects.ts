@@ -2,7 +2,7 @@
 import type { types } from "@pulumi/kubernetes";
 import { clusterSpecSchema, formatDuration, parseDuration, rangeOf } from "@quorumkit/schema";
 import { issuesNodeCertificates } from "../../../plan/clustered.ts";
-import { commonLabels, getNamespace, objectName } from "../../../plan/kubernetes-names.ts";
+import { commonLabels, getNamespace, nodeContainerName, objectName } from "../../../plan/kubernetes-names.ts";
 import { formatNodeId } from "../../../plan/plan.ts";
 import { getNamespaceLabels } from "../../../plan/regions/clouds.ts";
 import { findSidecar } from "../../../plan/sidecar.ts";
@@ -10,7 +10,6 @@ import { planObject, getNodesByRole, toQuantity } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { getNodeDnsNames } from "../placement.ts";
 import { mountedNames } from "./config.ts";
-import { containerName } from "./container.ts";
 
 /** Plans the namespace if the kit creates it. It is retained whenever its volumes are. */
 export function planNamespace({ spec }: Layout): PlannedObject[] {
@@ -89,7 +88,7 @@ export function planVertical(layout: Layout): PlannedObject[] {
     resourcePolicy: {
       containerPolicies: [
         {
-          containerName,
+          containerName: nodeContainerName,
           controlledResources: ["cpu", "memory"],
           // Limits stay as in the spec.
           controlledValues: "RequestsOnly",
