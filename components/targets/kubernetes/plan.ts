@@ -29,6 +29,7 @@ import {
   type PlannedObject,
   resolveManifests,
 } from "./object.ts";
+import { nameProblems } from "./name-problems.ts";
 import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
 import { certificateSubjects } from "./preflight.ts";
 import { kubernetesPlacement, type CertificateSource } from "./placement.ts";
@@ -66,11 +67,15 @@ export function planKubernetes(
   const [part, witnessPart] = region === undefined ? [] : getRegionParts(spec, region);
   const layout = planLayout(part?.spec ?? withCloudDefaults(spec), discovered, part);
   const witness = witnessPart && planLayout(witnessPart.spec, discovered, witnessPart);
-  const problems = [layout, ...(witness === undefined ? [] : [witness])].flatMap((each) => [
-    ...certificateProblems(each.spec, discovered),
-    ...nodeProblems(each.spec),
-    ...addonProblems(each),
-  ]);
+  const layouts = witness === undefined ? [layout] : [layout, witness];
+  const problems = [
+    ...nameProblems(spec.name, layouts),
+    ...layouts.flatMap((each) => [
+      ...certificateProblems(each.spec, discovered),
+      ...nodeProblems(each.spec),
+      ...addonProblems(each),
+    ]),
+  ];
   if (problems.length > 0) return reject(problems);
   const planned: KubernetesPlan = { ...withObjects(layout), ...(witness && { witness: withObjects(witness) }) };
   const unknown = checkOverrides(overrides, getChildNames(planned));

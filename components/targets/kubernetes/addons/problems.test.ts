@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { parse } from "yaml";
 import { findCodeBlock } from "../../../../test/support/markdown.ts";
 import { addonProblems, planAddons } from "./index.ts";
@@ -123,28 +122,4 @@ test("an ingress targets the port that serves requests", () => {
       { matches: [{ path: { type: "PathPrefix", value: "/" } }], backendRefs: [{ name: "orders-public", port: 443 }] },
     ],
   });
-});
-
-test("rejects a name whose derived names are too long, and accepts any other", () => {
-  const maxLengths: Record<string, number> = { Service: 63, StatefulSet: 52 };
-  const spec = (length: number) => ({ name: "a".repeat(length) });
-  assert.deepEqual(getProblems(spec(45)), [
-    `name | name must have at most 39 characters, got 45: StatefulSet ${"a".repeat(45)}-alertmanager would have 58 characters, but the limit is 52`,
-  ]);
-  fc.assert(
-    fc.property(
-      fc.integer({ min: 1, max: 63 }),
-      fc.boolean(),
-      fc.boolean(),
-      fc.constantFrom("bundled", "operator"),
-      (length, balanced, watched, monitoring) => {
-        const more = { load_balancer: { enabled: balanced }, observability: { prometheus: { enabled: watched } } };
-        const layout = createLayout({ ...spec(length), ...more }, monitoring);
-        const fits = planAddons(layout).every(
-          ({ manifest: { kind, metadata } }) => metadata.name.length <= (maxLengths[kind] ?? 253),
-        );
-        assert.equal(addonProblems(layout).length === 0, fits);
-      },
-    ),
-  );
 });

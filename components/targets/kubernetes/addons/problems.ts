@@ -3,7 +3,6 @@ import { alertInputOf } from "@quorumkit/alerts";
 import { customRuleProblems } from "@quorumkit/alerts/internal/alert-rules.ts";
 import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
 import { getEnabledServices } from "../../../services/monitoring.ts";
-import { objectName } from "../../../plan/kubernetes-names.ts";
 import { getMetricsCa } from "../../../services/prometheus/service.ts";
 import type { Layout } from "../object.ts";
 import { ingressProblems } from "./public-service.ts";
@@ -14,7 +13,6 @@ import { mountProblems } from "./files.ts";
 export function addonProblems(layout: Layout): Problem[] {
   const { spec } = layout;
   return [
-    ...nameProblems(layout),
     ...balancerFileProblems(spec),
     ...caFileProblems(spec),
     ...portProblems(spec),
@@ -24,32 +22,6 @@ export function addonProblems(layout: Layout): Problem[] {
     ...receiverUrlProblems(layout),
     ...customRuleProblems(alertInputOf(spec)),
   ];
-}
-
-/**
- * Reports the derived name that exceeds its limit the most. A Service name is a DNS label. StatefulSet pods get a label with
- * the set's name and a ten-character hash.
- */
-function nameProblems({ spec, monitoring }: Layout): Problem[] {
-  const present = getEnabledServices(spec);
-  const bundled = (["prometheus", "alertmanager", "grafana"] as const).filter(
-    (name) => monitoring === "bundled" && present[name] === true,
-  );
-  const names = [
-    { kind: "Service", name: objectName(spec, "public"), limit: 63 },
-    ...(spec.loadBalancer.enabled ? [{ kind: "Service", name: objectName(spec, "load-balancer"), limit: 63 }] : []),
-    ...bundled.map((name) => ({ kind: "StatefulSet", name: objectName(spec, name), limit: 52 })),
-  ];
-  const [worst] = names
-    .map((object) => ({ ...object, excess: object.name.length - object.limit }))
-    .filter(({ excess }) => excess > 0)
-    .sort((left, right) => right.excess - left.excess);
-  if (worst === undefined) return [];
-  const want = `at most ${spec.name.length - worst.excess} characters`;
-  const message =
-    `name must have ${want}, got ${spec.name.length}: ${worst.kind} ${worst.name} would have ` +
-    `${worst.name.length} characters, but the limit is ${worst.limit}`;
-  return [{ severity: "error", path: "name", message, got: spec.name, want, rule: "kubernetes-names-fit" }];
 }
 
 function balancerFileProblems(spec: ClusterSpec): Problem[] {

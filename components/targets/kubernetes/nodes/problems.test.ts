@@ -11,25 +11,6 @@ test("a default cluster has no problems", () => {
   assert.deepEqual(getMessages({ autoscaling: { enabled: true } }), []);
 });
 
-test("rejects names that are too long once Kubernetes extends them", () => {
-  const name = "a".repeat(52);
-  assert.deepEqual(getMessages({ name }), []);
-  const [longer] = nodeProblems(createSpec({ name: `${name}a` }));
-  assert.equal(longer?.path, "name");
-  assert.equal(longer.want, "at most 52 characters");
-  const getWants = (more: object) => nodeProblems(createSpec({ name, ...more })).map(({ want }) => want);
-  assert.deepEqual(getWants({ autoscaling: { enabled: true } }), ["at most 44 characters"]);
-  assert.deepEqual(getWants({ backup: { enabled: true, storage: { type: "s3", bucket: "orders-backups" } } }), [
-    "at most 45 characters",
-  ]);
-});
-
-test("rejects a name that is invalid for a Service", () => {
-  assert.deepEqual(getMessages({ name: "3d-orders" }), [
-    'name must be a name that begins with a letter, got "3d-orders": it is used in Service names',
-  ]);
-});
-
 test("rejects multi-member backups without a bucket, and backup folders outside the volume", () => {
   const backup = { enabled: true };
   assert.deepEqual(getMessages({ backup }), [

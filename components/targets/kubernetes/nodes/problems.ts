@@ -7,7 +7,6 @@ import { backsUpToFolder } from "../../../plan/backups.ts";
 import { mustBe } from "../../../plan/invalid-option.ts";
 import { isWithin } from "../../../plan/paths.ts";
 import { restoreDirectory } from "../../../plan/restore.ts";
-import { objectName, getNamespace } from "../../../plan/kubernetes-names.ts";
 import { directories, kubernetesPlacement, splitConfigs } from "../placement.ts";
 import { hotText } from "./config.ts";
 import { hasBackupsVolume } from "./volumes.ts";
@@ -17,7 +16,6 @@ export function nodeProblems(spec: ClusterSpec): Problem[] {
   return [
     ...clusterProblems(spec).filter(({ path }) => path === "consensus.mode"),
     ...sidecarProblems(spec),
-    ...nameProblems(spec),
     ...hostTuningProblems(spec),
     ...mountProblems(spec),
     ...fileProblems(spec),
@@ -28,37 +26,6 @@ export function nodeProblems(spec: ClusterSpec): Problem[] {
     ...scalingProblems(spec),
     ...sizeProblems(spec),
   ];
-}
-
-function nameProblems(spec: ClusterSpec): Problem[] {
-  const { name } = spec;
-  const first = /^[a-z]/.test(name)
-    ? []
-    : [mustBe("kubernetes-names-fit", "name", name, "a name that begins with a letter", "it is used in Service names")];
-  return [...first, ...lengthProblems(spec)];
-}
-
-/** Checks the length of names that Kubernetes extends. */
-function lengthProblems(spec: ClusterSpec): Problem[] {
-  const { backup, name } = spec;
-  // StatefulSet pods have a label with the set's name and a ten-character hash, limited to 63 characters.
-  const names = [
-    { derived: objectName(spec), limit: 52, why: "a pod label contains the StatefulSet's name and a hash" },
-  ];
-  if (getMaxGateways(spec) > 0) {
-    const why = "a pod label contains the name of the gateways' StatefulSet and a hash";
-    names.push({ derived: objectName(spec, "gateway"), limit: 52, why });
-  }
-  if (backup.enabled) {
-    const why = "a Job's name contains the CronJob's name and a timestamp";
-    names.push({ derived: objectName(spec, "backup"), limit: 52, why });
-  }
-  names.push({ derived: getNamespace(spec), limit: 63, why: "it is used as the namespace name" });
-  const excess = ({ derived, limit }: (typeof names)[number]) => derived.length - limit;
-  const [worst] = names.filter((each) => excess(each) > 0).sort((a, b) => excess(b) - excess(a));
-  if (worst === undefined) return [];
-  const because = `${worst.derived} has ${worst.derived.length} characters, but the limit is ${worst.limit}; ${worst.why}`;
-  return [mustBe("kubernetes-names-fit", "name", name, `at most ${name.length - excess(worst)} characters`, because)];
 }
 
 /** On Kubernetes, only the kubelet assigns cores and memory pages. */
