@@ -397,7 +397,7 @@ export const kubernetes = section(
     }),
     labels: option(labels().default({}), {
       description:
-        "Additional labels for the Kubernetes objects that quorumkit creates. Pods and the PVCs of StatefulSets do not get them, so a change restarts nothing.",
+        "Additional labels for the Kubernetes objects that quorumkit creates. Pods (see pod_labels) and the PVCs of StatefulSets do not get them, so a change restarts nothing.",
       apply: "hot",
       impact: "none",
       example: { team: "orders" },
@@ -407,6 +407,25 @@ export const kubernetes = section(
       apply: "hot",
       impact: "none",
       example: { "example.com/owner": "orders" },
+    }),
+    podLabels: option(labels().default({}), {
+      description: "Additional labels for all pods, for example for a policy engine or a service mesh.",
+      apply: "rolling",
+      impact: "none",
+      example: { team: "orders" },
+    }),
+    podAnnotations: option(z.record(labelKey(), z.string()).default({}), {
+      description: "Additional annotations for all pods.",
+      apply: "rolling",
+      impact: "none",
+      example: { "linkerd.io/inject": "disabled" },
+    }),
+    userIds: option(z.enum(["fixed", "platform"]).default("fixed"), {
+      description:
+        "Source of the pods' user and group IDs. `platform` omits runAsUser, runAsGroup and fsGroup, for a platform that assigns them, such as OpenShift.",
+      apply: "rolling",
+      impact: "none",
+      example: "platform",
     }),
     balancers: option(z.int().min(1).max(10).default(2), {
       description:

@@ -7,7 +7,28 @@ import { type Rule, violationIf } from "./rule.ts";
 
 const base = "target.kubernetes";
 
+/** Services, network policies and the rolling update select or compare pods by these keys. */
+const reservedKey =
+  /^(?:quorumkit\.io\/.*|app\.kubernetes\.io\/(?:name|instance|component|part-of|managed-by)|controller-revision-hash|pod-template-hash)$/;
+
 export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
+  {
+    id: "pod-metadata-is-not-reserved",
+    severity: "error",
+    description: "Pod labels and annotations must not use the keys that quorumkit or Kubernetes sets.",
+    reads: [`${base}.podLabels`, `${base}.podAnnotations`],
+    check: ({ target: { kubernetes } }) =>
+      (["podLabels", "podAnnotations"] as const).flatMap((name) =>
+        Object.keys(kubernetes[name])
+          .filter((key) => reservedKey.test(key))
+          .map((key) => ({
+            path: `${base}.${name}`,
+            message: `the key ${key} is reserved, because quorumkit or Kubernetes sets it on pods`,
+            want: "a different key",
+          })),
+      ),
+    counterexample: { target: { kind: "kubernetes", kubernetes: { pod_labels: { "quorumkit.io/node": "true" } } } },
+  },
   {
     id: "kubernetes-stop-fits",
     severity: "warning",

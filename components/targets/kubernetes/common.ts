@@ -85,26 +85,37 @@ export function nodeComponents(layout: Layout): ("node" | "gateway")[] {
 }
 
 /**
- * Returns only the kit's labels. `target.kubernetes.labels` must be able to change without a restart, and changing a
- * template label recreates all pods.
+ * Returns the metadata of a pod template. It omits `target.kubernetes.labels`, which must be able to change without a
+ * restart, because changing a template label recreates all pods.
  */
-export function podLabels(spec: ClusterSpec, component: PodComponent): Record<string, string> {
-  const kubernetes = { ...spec.target.kubernetes, labels: {} };
-  return commonLabels({ ...spec, target: { ...spec.target, kubernetes } }, component);
+export function podMetadata(
+  spec: ClusterSpec,
+  component: PodComponent,
+  own: { labels?: Record<string, string>; annotations?: Record<string, string> } = {},
+): { labels: Record<string, string>; annotations?: Record<string, string> } {
+  const { podLabels, podAnnotations } = spec.target.kubernetes;
+  const kubernetes = { ...spec.target.kubernetes, labels: podLabels };
+  const labels = { ...commonLabels({ ...spec, target: { ...spec.target, kubernetes } }, component), ...own.labels };
+  const annotations = { ...podAnnotations, ...own.annotations };
+  return { labels, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+}
+
+/** Returns the IDs of a security context, or nothing if the platform assigns them. */
+export function unlessPlatformAssigns<Ids extends object>({ target }: ClusterSpec, ids: Ids): Partial<Ids> {
+  return target.kubernetes.userIds === "platform" ? {} : ids;
 }
 
 /** Pod settings for the restricted Pod Security Standard. Volume files belong to the user's group. */
-export function restrictedPodSpec({ uid, gid }: { uid: number; gid: number } = nodeAccount) {
+export function restrictedPodSpec(spec: ClusterSpec, { uid, gid }: { uid: number; gid: number } = nodeAccount) {
+  // Group 0 must not own the files that a program writes.
+  const fsGroup = gid === 0 ? uid : gid;
   return {
     automountServiceAccountToken: false,
     // A program could mistake Service variables for its own: PORT, HOST.
     enableServiceLinks: false,
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: uid,
-      runAsGroup: gid,
-      // Group 0 must not own the files that a program writes.
-      fsGroup: gid === 0 ? uid : gid,
+      ...unlessPlatformAssigns(spec, { runAsUser: uid, runAsGroup: gid, fsGroup }),
       // Changing ownership on a large volume at every start takes longer than the start itself.
       fsGroupChangePolicy: "OnRootMismatch",
       seccompProfile: { type: "RuntimeDefault" },

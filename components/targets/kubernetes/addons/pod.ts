@@ -4,7 +4,14 @@ import { parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
-import { restrictedPodSpec, containerSecurity, pullSecrets, toSeconds, escapeExpansion } from "../common.ts";
+import {
+  restrictedPodSpec,
+  containerSecurity,
+  pullSecrets,
+  toSeconds,
+  escapeExpansion,
+  unlessPlatformAssigns,
+} from "../common.ts";
 
 type Container = types.input.core.v1.Container;
 type PodSpec = types.input.core.v1.PodSpec;
@@ -29,7 +36,7 @@ interface PodOptions {
 export function podSpec(layout: Layout, options: PodOptions) {
   const { component, services, volumes, drainSeconds = 0, replicas } = options;
   const [{ user, temporary, stopTimeout }] = services;
-  const { securityContext, ...confined } = restrictedPodSpec(user);
+  const { securityContext, ...confined } = restrictedPodSpec(layout.spec, user);
   const lowPort = services.some(({ ports }) => ports.some(({ port }) => port < 1024));
   return {
     ...confined,
@@ -80,7 +87,10 @@ function container(
     ...(command.length === 0 ? {} : { args: command.map(escapeExpansion) }),
     ports: ports.map(({ name: purpose, port }) => ({ name: purpose, containerPort: port })),
     resources: { requests: deriveRequests(limits), limits: { cpu: limits.cpu, memory: limits.memory } },
-    securityContext: { runAsUser: user.uid, runAsGroup: user.gid, ...containerSecurity },
+    securityContext: {
+      ...unlessPlatformAssigns(layout.spec, { runAsUser: user.uid, runAsGroup: user.gid }),
+      ...containerSecurity,
+    },
     ...toProbes(service.healthCheck),
   } satisfies Container;
 }

@@ -4,7 +4,7 @@ import { checksumOf } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { claimSpec, planObject, podLabels, escapeExpansion, servicePort } from "../common.ts";
+import { claimSpec, planObject, podMetadata, escapeExpansion, servicePort } from "../common.ts";
 import { planFiles, planMounts } from "./files.ts";
 import { podSpec } from "./pod.ts";
 
@@ -46,10 +46,9 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
   const { replicas = 1, sidecars = [], drainSeconds = 0, annotations = {}, after = [], volumeSize = "1Gi" } = options;
   const selector = { matchLabels: selectorLabels(layout.spec, component) };
   const template = {
-    metadata: {
-      labels: podLabels(layout.spec, component),
+    metadata: podMetadata(layout.spec, component, {
       annotations: { [filesAnnotation]: checksumOf([service.checksum, files.checksum ?? null]) },
-    },
+    }),
     spec: podSpec(layout, {
       component,
       services: [service, ...sidecars],

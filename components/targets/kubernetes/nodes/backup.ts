@@ -3,7 +3,14 @@ import type { types } from "@pulumi/kubernetes";
 import { apiAddress } from "../../../plan/endpoints.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { commonLabels, serviceHost } from "../../../plan/kubernetes-names.ts";
-import { restrictedPodSpec, containerSecurity, planObject, getNodesByRole, podLabels, pullSecrets } from "../common.ts";
+import {
+  restrictedPodSpec,
+  containerSecurity,
+  planObject,
+  getNodesByRole,
+  podMetadata,
+  pullSecrets,
+} from "../common.ts";
 import { accountName } from "./objects.ts";
 import { configArguments } from "./container.ts";
 import { podDependencies } from "./members.ts";
@@ -35,11 +42,11 @@ export function planBackup(layout: Layout): PlannedObject[] {
       spec: {
         backoffLimit: 2,
         template: {
-          metadata: { labels: podLabels(spec, "backup") },
+          metadata: podMetadata(spec, "backup"),
           spec: {
             restartPolicy: "Never",
             serviceAccountName: accountName(layout),
-            ...restrictedPodSpec(),
+            ...restrictedPodSpec(spec),
             ...pullSecrets(spec),
             containers: [
               {

@@ -5,7 +5,7 @@ import { isClustered } from "../../../plan/clustered.ts";
 import { selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import type { Layout } from "../object.ts";
-import { componentByRole, restrictedPodSpec, podLabels, pullSecrets, toSeconds } from "../common.ts";
+import { componentByRole, restrictedPodSpec, podMetadata, pullSecrets, toSeconds } from "../common.ts";
 import { nodeContainer } from "./container.ts";
 import { accountName } from "./objects.ts";
 import { planSidecarContainer } from "./sidecar.ts";
@@ -33,13 +33,13 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
   const sidecar = planSidecarContainer(spec, node);
   const { runtimeClassName } = sidecar;
   return {
-    metadata: {
-      labels: { ...podLabels(spec, componentByRole[node.role]), ...nodeLabel },
+    metadata: podMetadata(spec, componentByRole[node.role], {
+      labels: nodeLabel,
       annotations: restartAnnotations(layout),
-    },
+    }),
     spec: {
       serviceAccountName: accountName(layout),
-      ...restrictedPodSpec(),
+      ...restrictedPodSpec(spec),
       terminationGracePeriodSeconds: toSeconds(stopTimeout),
       ...planScheduling(spec, node.role),
       ...pullSecrets(spec),
