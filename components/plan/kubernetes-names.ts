@@ -44,11 +44,16 @@ export function headlessName(spec: Pick<ClusterSpec, "name">): string {
 /** Label that carries the cluster name on every object. */
 export const instanceLabel = "app.kubernetes.io/instance";
 
+export const componentLabel = "app.kubernetes.io/component";
+
+/** It is `true` on both members and gateways, because Service selectors cannot match one of several values. */
+export const nodeLabel = "quorumkit.io/node";
+
 /** Selector labels of a cluster's pods. They must never change, because workload selectors are immutable. */
 export function selectorLabels({ name }: Pick<ClusterSpec, "name">, component?: PodComponent): Record<string, string> {
   return {
     [instanceLabel]: name,
-    ...(component === undefined ? {} : { "app.kubernetes.io/component": component }),
+    ...(component === undefined ? {} : { [componentLabel]: component }),
   };
 }
 

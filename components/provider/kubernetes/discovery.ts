@@ -1,6 +1,5 @@
 /** Discovers a Kubernetes cluster's version, capabilities and objects. */
 import * as z from "zod";
-import { corePath } from "./objects.ts";
 import { KubernetesError, type KubernetesRequests } from "./requests.ts";
 
 const versionSchema = z.object({ gitVersion: z.string() });
@@ -180,35 +179,4 @@ function getCollectionPath(apiVersion: string, kind: string, namespace: string |
   const plural = `${singular.replace(/s$/, "se").replace(/([^aeiou])y$/, "$1ie")}s`;
   const scope = namespace === undefined ? "" : `namespaces/${encodeURIComponent(namespace)}/`;
   return `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${scope}${plural}`;
-}
-
-/** Why a pod was rejected. `forbidden` means that this user may not create pods at all. */
-interface PodRejection {
-  kind: "rejected" | "forbidden";
-  reason: string;
-}
-
-/** Creates a pod as a dry run. Returns undefined if it would be admitted. */
-export async function dryRunPod(
-  { post }: KubernetesRequests,
-  namespace: string,
-  { metadata, spec }: Record<string, unknown>,
-): Promise<PodRejection | undefined> {
-  // The pod's service account is created later; every namespace has `default`.
-  const pod = {
-    apiVersion: "v1",
-    kind: "Pod",
-    metadata: { ...(metadata as object | undefined), namespace },
-    spec: { ...(spec as object | undefined), serviceAccountName: "default" },
-  };
-  try {
-    await post(`${corePath(namespace, "pods")}?dryRun=All`, pod);
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof KubernetesError)) throw error;
-    // The pod already exists, so it was admitted.
-    if (error.status === 409) return undefined;
-    const reason = error.message.replace(/^\w+ \S+: /, "");
-    return { kind: /cannot create resource/.test(reason) ? "forbidden" : "rejected", reason };
-  }
 }

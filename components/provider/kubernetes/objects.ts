@@ -103,7 +103,7 @@ const events = z.object({
 export const nudgeAnnotation = "quorumkit.io/config-nudge";
 
 /** The pod label with the StatefulSet revision that the pod was created from. */
-const revisionLabel = "controller-revision-hash";
+export const revisionLabel = "controller-revision-hash";
 
 /** Returns the API path of a core object, or of its collection if there is no name. */
 export function corePath(namespace: string, kind: string, name?: string): string {

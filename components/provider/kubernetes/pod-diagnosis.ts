@@ -23,14 +23,21 @@ const maxRestarts = 3;
 /** The exit code of a node with an unusable config. */
 const badConfigExitCode = 78;
 
-/** The reasons why a container is not created, each with its chance of recovery. */
-const waitingReasons: Readonly<Record<string, PodProblem["recovery"]>> = {
+const imageRecoveries = {
   ErrImagePull: "unlikely",
   ImagePullBackOff: "unlikely",
   ImageInspectError: "unlikely",
   RegistryUnavailable: "unlikely",
   InvalidImageName: "never",
   ErrImageNeverPull: "never",
+} as const;
+
+/** The reasons with which a container waits if its image cannot be pulled. */
+export const imagePullReasons: readonly string[] = Object.keys(imageRecoveries);
+
+/** The reasons why a container is not created, each with its chance of recovery. */
+const waitingReasons: Readonly<Record<string, PodProblem["recovery"]>> = {
+  ...imageRecoveries,
   CreateContainerConfigError: "unlikely",
   CreateContainerError: "unlikely",
   RunContainerError: "unlikely",

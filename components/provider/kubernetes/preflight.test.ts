@@ -111,30 +111,18 @@ describe("missing objects", () => {
 });
 
 describe("an adopted namespace", () => {
-  const pods = [{ metadata: { name: "orders-1" }, spec: { serviceAccountName: "orders", containers: [] } }];
-
   test("must exist", async () => {
     assert.match((await reasons({ createNamespace: false })).join(), /^namespace: namespace orders does not exist/);
   });
 
-  test("is checked for pod admission with a dry run", async () => {
+  test("may have the objects of the region's witness", async () => {
+    const labels = { "app.kubernetes.io/part-of": "quorumkit", "app.kubernetes.io/instance": "orders-witness-a" };
     kubernetes.objects.set("/api/v1/namespaces/orders", named("orders"));
-    assert.deepEqual(await reasons({ createNamespace: false, pods }), []);
-    const [[path, body] = ["", undefined]] = kubernetes.posts;
-    assert.equal(path, "/api/v1/namespaces/orders/pods?dryRun=All");
-    assert.match(JSON.stringify(body), /"serviceAccountName":"default"/);
-    kubernetes.refusal = new KubernetesError(403, `POST ${path}: pods "orders-1" is forbidden: violates PodSecurity`);
-    assert.match(
-      (await reasons({ createNamespace: false, pods })).join(),
-      /^pods\[0\]: namespace orders rejects the pods \(target\.kubernetes\.namespace\): pods "orders-1" is forbidden: violates PodSecurity\. Fix: /,
-    );
-    kubernetes.refusal = new KubernetesError(403, 'x: User "u" cannot create resource "pods"');
-    assert.deepEqual(await reasons({ createNamespace: false, pods }), []);
-  });
-
-  test("gets no dry run if the namespace is created instead", async () => {
-    await reasons({ pods });
-    assert.deepEqual(kubernetes.posts, []);
+    kubernetes.objects.set("/api/v1/namespaces/orders/services/voter", { metadata: { name: "voter", labels } });
+    const region = { statefulSet: "orders", made: [{ apiVersion: "v1", kind: "Service", name: "voter" }] };
+    const adopt = (witness: string) => reasons({ ...region, witness, createNamespace: false }, inputs(region));
+    assert.deepEqual(await adopt("orders-witness-a"), []);
+    assert.match((await adopt("orders-witness-b")).join(), /service voter already exists/);
   });
 
   test("protects unrelated objects whose names collide with the cluster's", async () => {

@@ -21,7 +21,6 @@ import {
   type FoundObject,
   isServed,
   listNames,
-  dryRunPod,
 } from "./discovery.ts";
 import { readStatefulSet } from "./objects.ts";
 import { checkLoadBalancerClasses, rejectCloudChange } from "./preflight-cloud.ts";
@@ -224,7 +223,7 @@ function isSupported(version: string): boolean {
 
 async function checkNamespace(checkContext: CheckContext): Promise<CheckFailure[]> {
   const { kubernetes, inputs, olds, log } = checkContext;
-  const { namespace, createNamespace, statefulSet, pods } = inputs;
+  const { namespace, createNamespace, statefulSet } = inputs;
   const found = await logIfForbidden(log, `Namespace ${namespace}`, async () => ({
     value: await findObject(kubernetes, { kind: "Namespace", name: namespace }, namespace),
   }));
@@ -254,17 +253,16 @@ async function checkNamespace(checkContext: CheckContext): Promise<CheckFailure[
         `To enforce it for all pods, run kubectl label namespace ${namespace} pod-security.kubernetes.io/enforce=restricted`,
     );
   }
-  const groups = await Promise.all([
-    ...pods.map((pod, index) => checkPodAdmission(checkContext, pod, index)),
-    ...(isKnown ? [] : inputs.made.map((object, index) => checkNameCollision(checkContext, object, index))),
-  ]);
+  if (isKnown) return [];
+  const groups = await Promise.all(inputs.made.map((object, index) => checkNameCollision(checkContext, object, index)));
   return groups.flat();
 }
 
 /** Returns whether an object was created for this cluster, and retained when it was destroyed. */
-function belongsToCluster({ statefulSet }: Inputs, labels: Readonly<Record<string, string>>): boolean {
+function belongsToCluster({ statefulSet, witness }: Inputs, labels: Readonly<Record<string, string>>): boolean {
   if (statefulSet === undefined) return true;
-  return labels["app.kubernetes.io/part-of"] === "quorumkit" && labels[instanceLabel] === statefulSet;
+  const instances = witness === undefined ? [statefulSet] : [statefulSet, witness];
+  return labels["app.kubernetes.io/part-of"] === "quorumkit" && instances.includes(labels[instanceLabel] ?? "");
 }
 
 /** An unrelated object with the same name would be changed and deleted with the cluster. */
@@ -361,23 +359,6 @@ async function checkObject(
     `${subject} has no key ${absent.join(", ")} (${option}). Its keys: ${presentKeys.length === 0 ? "none" : presentKeys.join(", ")}. ` +
     `Fix: add ${absent.length === 1 ? "the key" : "the keys"}, or set ${option} to a different object`;
   return [{ property, reason }];
-}
-
-async function checkPodAdmission(
-  { kubernetes, inputs, log }: CheckContext,
-  pod: Record<string, unknown>,
-  index: number,
-): Promise<CheckFailure[]> {
-  const rejection = await dryRunPod(kubernetes, inputs.namespace, pod);
-  if (rejection === undefined) return [];
-  if (rejection.kind === "forbidden") {
-    await log("info", `could not check whether namespace ${inputs.namespace} admits the pods: ${rejection.reason}`);
-    return [];
-  }
-  const reason =
-    `namespace ${inputs.namespace} rejects the pods (target.kubernetes.namespace): ${rejection.reason}. ` +
-    "Fix: change the namespace's policy (pod-security.kubernetes.io/* labels, ResourceQuota, LimitRange), the options or overrides that violate it, or target.kubernetes.namespace";
-  return [{ property: `pods[${index}]`, reason }];
 }
 
 /** Logs and skips a check that RBAC denies. Creating the object would report the same problem later. */

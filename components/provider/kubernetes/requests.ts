@@ -19,7 +19,8 @@ export interface KubernetesRequests {
   patch: (path: string, mergePatch: unknown, signal?: AbortSignal) => Promise<void>;
   /** Server-side apply that forces conflicts. Returns the resulting object. */
   apply: (path: string, manifest: unknown, fieldManager: string, signal?: AbortSignal) => Promise<unknown>;
-  post: (path: string, body: unknown, signal?: AbortSignal) => Promise<void>;
+  /** Returns the created object. */
+  post: (path: string, body: unknown, signal?: AbortSignal) => Promise<unknown>;
   /** Deletes an object, with `uid` as a precondition if given. Succeeds if the object is already gone. */
   remove: (path: string, uid: string | undefined, signal?: AbortSignal) => Promise<void>;
 }
@@ -161,9 +162,8 @@ export function createRequests(
       const path = `${objectPath}?force=true&fieldManager=${encodeURIComponent(fieldManager)}`;
       return parse(await call({ method: "PATCH", path, body, type: "application/apply-patch+yaml" }, signal));
     },
-    post: async (path, body, signal) => {
-      await call({ method: "POST", path, body, type: "application/json" }, signal);
-    },
+    post: async (path, body, signal) =>
+      parse(await call({ method: "POST", path, body, type: "application/json" }, signal)),
     remove: async (path, uid, signal) => {
       const body = uid === undefined ? {} : { preconditions: { uid } };
       // 409: a different object has that name by now.

@@ -151,8 +151,9 @@ const unitBytes: Readonly<Record<string, number>> = Object.fromEntries(
   ]),
 );
 
-/** Converts a Kubernetes quantity to bytes. */
+/** Converts a Kubernetes quantity to bytes or CPUs. */
 export function parseQuantity(quantity: string): number {
-  const [, amount = "", unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(quantity) ?? [];
+  const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(quantity) ?? [];
+  if (unit === "m") return Number(amount) / 1_000;
   return Number(amount) * (unit === "" ? 1 : (unitBytes[unit] ?? Number.NaN));
 }

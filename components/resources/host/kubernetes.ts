@@ -9,6 +9,7 @@ import type {
   kubernetesMembersBeforeInputs,
   kubernetesMembersReadyInputs,
   kubernetesPreflightInputs,
+  kubernetesWorkloadPreflightInputs,
   remoteMemberSchema,
   requiredCrdSchema,
   requiredObjectSchema,
@@ -46,6 +47,26 @@ export class KubernetesPreflight extends KitResource {
   constructor(name: string, args: KubernetesPreflightArgs, opts?: pulumi.CustomResourceOptions) {
     const outputs = { kubernetesVersion: undefined, certManager: undefined, operator: undefined };
     super(KubernetesPreflight.__pulumiType, name, { ...outputs, ...args }, opts);
+  }
+}
+
+type KubernetesWorkloadPreflightArgs = ResourceArgs<typeof kubernetesWorkloadPreflightInputs>;
+
+/**
+ * Checks that the pods that an update creates can start, before any workload changes. Previews and updates check the
+ * namespace's admission control and quotas. An update also pulls each new image with a short-lived pod. Deleting it has no
+ * effect.
+ */
+export class KubernetesWorkloadPreflight extends KitResource {
+  static readonly __pulumiType = "quorumkit:kubernetes:WorkloadPreflight";
+  static readonly get: Get<KubernetesWorkloadPreflight, KubernetesWorkloadPreflightArgs> =
+    createGetter(KubernetesWorkloadPreflight);
+  static override readonly isInstance = createInstanceCheck<KubernetesWorkloadPreflight>(
+    KubernetesWorkloadPreflight.__pulumiType,
+  );
+
+  constructor(name: string, args: KubernetesWorkloadPreflightArgs, opts?: pulumi.CustomResourceOptions) {
+    super(KubernetesWorkloadPreflight.__pulumiType, name, args, opts, ["placeholders"]);
   }
 }
 

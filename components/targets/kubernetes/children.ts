@@ -12,6 +12,7 @@ import {
   KubernetesMembersBefore,
   KubernetesMembersReady,
   KubernetesPreflight,
+  type KubernetesWorkloadPreflight,
 } from "../../resources/host/kubernetes.ts";
 import { type KubernetesContext, required } from "./context.ts";
 import { createCredentials, type Credentials, readJoinToken } from "./credentials.ts";
@@ -21,10 +22,13 @@ import { declareObject, outputsAsJson } from "./object-resources.ts";
 import { deferred, resolveDeferred, type DeferredSources } from "./object.ts";
 import { type KubernetesPlan, computeSecretName, computeRolloutChecksum, witnessPrefix } from "./plan.ts";
 import { getRemoteMembers, getPreflightInputs, getMemberVolumes, getVolumeGrowth, getMembers } from "./preflight.ts";
+import { createWorkloadPreflight } from "./workload-preflight.ts";
 
 /** The resources of a cluster on Kubernetes. */
 export interface Children extends Credentials, Partial<IdentityChildren> {
   preflight: KubernetesPreflight;
+  /** Checks that the pods that an update creates can start, before any workload changes. */
+  workloadPreflight: KubernetesWorkloadPreflight;
   /** Runs before the members change: removes surplus members and prepares the rollout. */
   before: KubernetesMembersBefore;
   /** Runs after the members change: replaces their pods and waits until they form a healthy cluster. */
@@ -41,14 +45,16 @@ export interface Children extends Credentials, Partial<IdentityChildren> {
 
 export function createChildren(context: KubernetesContext): Children {
   const preflight = createPreflight(context);
-  const children = createPart(context, preflight, [], guardMembers);
-  const { witness } = context.shape;
+  const main = preparePart(context, preflight);
+  const witness = context.shape.witness && preparePart(getWitnessContext(context, context.shape.witness), preflight);
+  const workloadPreflight = createWorkloadPreflight(context, witness ? [main, witness] : [main], preflight);
+  const children = createPart(main, { preflight, workloadPreflight }, [], guardMembers);
   if (witness === undefined) return children;
   const { namespace } = children.objects;
   return {
     ...children,
     // A witness is not guarded. If the witnesses lose their record of the primary, a failover needs `--force`.
-    witness: createPart(getWitnessContext(context, witness), preflight, namespace ? [namespace] : []),
+    witness: createPart(witness, { preflight, workloadPreflight }, namespace ? [namespace] : []),
   };
 }
 
@@ -78,16 +84,20 @@ function createPreflight(context: KubernetesContext): KubernetesPreflight {
   return new KubernetesPreflight(`${name}-preflight`, override(context, "preflight", args, []), { parent: component });
 }
 
+/** Creates a part's credentials, which its pod templates depend on. */
+function preparePart(context: KubernetesContext, preflight: KubernetesPreflight) {
+  const credentials = createCredentials(context);
+  const joinToken = credentials.token?.token ?? readJoinToken(context, preflight);
+  return { context, credentials, joinToken, sources: getDeferredSources(context, credentials, joinToken) };
+}
+
 /** Creates one member StatefulSet and all that belongs to it, in the order of an update. Another part creates `shared`. */
 function createPart(
-  context: KubernetesContext,
-  preflight: KubernetesPreflight,
+  { context, credentials, joinToken, sources }: ReturnType<typeof preparePart>,
+  { preflight, workloadPreflight }: Pick<Children, "preflight" | "workloadPreflight">,
   shared: pulumi.Resource[],
   createGuard?: typeof guardMembers,
 ): Children {
-  const credentials = createCredentials(context);
-  const joinToken = credentials.token?.token ?? readJoinToken(context, preflight);
-  const sources = getDeferredSources(context, credentials, joinToken);
   const members = getMembersArgs(context, joinToken, sources.rolls());
   const password = credentials.backupPassword;
 
@@ -96,10 +106,10 @@ function createPart(
   const namespace = context.shape.objects.find(({ key }) => key === "namespace");
   if (namespace !== undefined) objects[namespace.key] = declareObject(context, namespace, sources, [preflight]);
 
-  const place = [preflight, ...shared, ...Object.values(objects)];
+  const place = [preflight, workloadPreflight, ...shared, ...Object.values(objects)];
   const guard = createGuard?.(context, password, place);
   const checks = guard?.checks ?? [];
-  const prerequisites = [preflight, ...shared, ...checks];
+  const prerequisites = [preflight, workloadPreflight, ...shared, ...checks];
   const before = createMembersBefore(context, members, [...place, ...checks]);
   const allSources = { ...sources, admission: (id: string) => getAdmissionFile(before, id) };
   for (const object of context.shape.objects.filter((each) => each !== namespace)) {
@@ -114,6 +124,7 @@ function createPart(
   const identity = guard?.confirm(ready, members.elsewhere === undefined || ready.clusterId.apply((id) => id !== ""));
   return {
     preflight,
+    workloadPreflight,
     ...credentials,
     before,
     ready,

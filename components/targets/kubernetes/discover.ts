@@ -5,7 +5,11 @@ import { anyArg, requirePlain } from "../../plan/args/plain.ts";
 import { offlinePreviewPrefix } from "../../plan/kubernetes-names.ts";
 import { BootstrapCheck } from "../../resources/host/backup.ts";
 import { ClusterIdentity } from "../../resources/host/identity.ts";
-import { type KubernetesConnection, KubernetesPreflight } from "../../resources/host/kubernetes.ts";
+import {
+  type KubernetesConnection,
+  KubernetesPreflight,
+  KubernetesWorkloadPreflight,
+} from "../../resources/host/kubernetes.ts";
 import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
 import { discover } from "../../provider/kubernetes/discovery.ts";
 import type { Discovered } from "./plan.ts";
@@ -61,6 +65,7 @@ export async function discoverOrPreviewOffline(connection: KubernetesConnection)
 /** These resources skip their checks while the input that locates the cluster is unknown. */
 const connectionInputs: Readonly<Record<string, string>> = {
   [KubernetesPreflight.__pulumiType]: "connection",
+  [KubernetesWorkloadPreflight.__pulumiType]: "connection",
   [BootstrapCheck.__pulumiType]: "members",
   [ClusterIdentity.__pulumiType]: "members",
 };

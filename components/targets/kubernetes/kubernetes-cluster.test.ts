@@ -143,6 +143,7 @@ describe("as part of a larger program", () => {
         template: { spec: { containers: { env: unknown }[] } };
       };
       assert.ok(!JSON.stringify(getInputs("orders-preflight")).includes("s3cret"));
+      assert.ok(pulumi.runtime.isRpcSecret(getInputs("orders-workload-preflight")["workloads"]));
       assert.ok(JSON.stringify(getInputs("orders-nodes")).includes(secretSignature));
       return { env: spec.template.spec.containers[0]?.env, rolls: unwrapSecrets(getInputs("orders-before")["rolls"]) };
     };

@@ -60,6 +60,7 @@ for (const [what, kubeconfig] of Object.entries({ string: text, Output: pulumi.o
       "kubernetes",
       "preflight",
       "ready",
+      "workload-preflight",
     ];
     assert.deepEqual(
       users.sort(),

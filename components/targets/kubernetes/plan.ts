@@ -179,6 +179,7 @@ export const otherChildren = [
   "password",
   "backup-password",
   "preflight",
+  "workload-preflight",
   "before",
   "ready",
   "address",

@@ -26,24 +26,6 @@ test("without a load balancer, the members' certificates cover the Services that
   }
 });
 
-test("every pod has the volumes that its containers mount", () => {
-  const { pods } = getPreflightInputs(createPlan());
-  assert.deepEqual(pods.map(({ metadata }) => (metadata as { name: string }).name).sort(), [
-    "orders",
-    "orders-alertmanager",
-    "orders-grafana",
-    "orders-load-balancer",
-    "orders-prometheus",
-  ]);
-  for (const pod of pods) {
-    const spec = pod["spec"] as { containers: { volumeMounts?: { name: string }[] }[]; volumes: { name: string }[] };
-    const names = spec.volumes.map(({ name }) => name);
-    for (const { volumeMounts = [] } of spec.containers) {
-      for (const { name } of volumeMounts) assert.ok(names.includes(name), name);
-    }
-  }
-});
-
 test("requires the objects that options refer to, each attributed to its option", () => {
   const { objects, defaultStorageClass } = getPreflightInputs(
     createPlan(

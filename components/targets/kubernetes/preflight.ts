@@ -24,7 +24,7 @@ import type {
 import { toQuantity, getNodesByRole } from "./common.ts";
 import { hostnameAnnotation } from "./nodes/index.ts";
 import { dataVolume } from "./nodes/volumes.ts";
-import { deferredName, type KubernetesObject } from "./object.ts";
+import { deferredName, type PlannedObject } from "./object.ts";
 import { getNodeDnsNames, getVoterDnsNames } from "./placement.ts";
 import type { KubernetesPlan } from "./plan.ts";
 import { externalMetricName, listSignals } from "./signals.ts";
@@ -104,25 +104,24 @@ export function getPreflightInputs(plan: KubernetesPlan) {
   const { spec, witness } = plan;
   const { kubernetes } = spec.target;
   const objects = [...plan.objects, ...(witness?.objects ?? [])];
-  const pods = objects.flatMap(({ manifest }) => toPod(manifest));
   const services = objects.map(({ manifest }) => manifest).filter(({ kind }) => kind === "Service");
   return {
     connection: getConnection(plan),
     namespace: getNamespace(spec),
     statefulSet: objectName(spec),
+    ...(witness && { witness: objectName(witness.spec) }),
     createNamespace: kubernetes.createNamespace,
     keepData: kubernetes.keepData,
     defaultStorageClass: kubernetes.storageClass === undefined,
     objects: requiredObjects(plan),
     definitions: requiredCrds(plan),
-    pods,
     made: objects.flatMap(({ manifest: { apiVersion, kind, metadata } }) =>
       // A deferred name contains a checksum, so it cannot conflict.
       metadata.namespace === undefined || deferredName(metadata.name) !== undefined
         ? []
         : { apiVersion, kind, name: metadata.name },
     ),
-    unpublishedImages: findUnpublishedImages(pods),
+    unpublishedImages: findUnpublishedImages(objects),
     placeholderHosts: findPlaceholderHosts(spec),
     cloudProvider: toProvider(getCloudSettings(spec).cloud),
     loadBalancers: services.flatMap(({ metadata, spec: service }) => {
@@ -139,8 +138,10 @@ export function getPreflightInputs(plan: KubernetesPlan) {
 }
 
 /** Reads the pods rather than the options, because an override may replace an image. */
-function findUnpublishedImages(pods: readonly Record<string, unknown>[]) {
-  const containers = pods.flatMap((pod) => (pod["spec"] as { containers: Container[] }).containers);
+function findUnpublishedImages(objects: readonly PlannedObject[]) {
+  const containers = objects.flatMap(
+    ({ manifest }) => (mapAt(manifest, "spec", "template", "spec")["containers"] as Container[] | undefined) ?? [],
+  );
   return [
     { name: localImages.node, option: "target.kubernetes.image" },
     { name: localImages.loadBalancer, option: "load_balancer.image" },
@@ -264,21 +265,7 @@ function requiredCrds({ spec, objects }: KubernetesPlan): RequiredCrd[] {
   return [...wanted.values(), ...signals];
 }
 
-/** Returns the pod that a workload will create. */
-function toPod({ kind, metadata, spec }: KubernetesObject): Record<string, unknown>[] {
-  if (kind !== "StatefulSet" && kind !== "Deployment") return [];
-  const { template, volumeClaimTemplates = [] } = spec as WorkloadSpec;
-  // A StatefulSet adds its claimed volumes to each pod.
-  const claimed = volumeClaimTemplates.map(({ metadata: { name } }) => ({
-    name,
-    persistentVolumeClaim: { claimName: `${name}-${metadata.name}-0` },
-  }));
-  const volumes = [...(template.spec.volumes ?? []), ...claimed];
-  return [{ metadata: { ...template.metadata, name: metadata.name }, spec: { ...template.spec, volumes } }];
-}
-
 interface WorkloadSpec {
-  template: { metadata?: Record<string, unknown>; spec: { volumes?: unknown[] } };
   volumeClaimTemplates?: {
     metadata: { name: string };
     spec: { storageClassName?: string; resources: { requests: { storage: string } } };

@@ -20,8 +20,8 @@ export class FakeKubernetes implements KubernetesClient {
   onRemove: (path: string) => void = () => undefined;
   /** Paths that this user may not read. */
   readonly forbidden = new Set<string>();
-  /** If set, every POST is rejected with this error. */
-  refusal: KubernetesError | undefined;
+  /** Returns the created object, or throws the rejection. */
+  onPost: (path: string, body: unknown) => unknown = (_path, body) => body;
   /** Called before each GET. */
   onGet: (path: string) => void = () => undefined;
 
@@ -45,9 +45,9 @@ export class FakeKubernetes implements KubernetesClient {
     this.applies.push({ path, manifest, fieldManager });
     return Promise.resolve(this.onApply(path));
   };
-  post = (path: string, body: unknown): Promise<void> => {
+  post = async (path: string, body: unknown): Promise<unknown> => {
     this.posts.push([path, body]);
-    return this.refusal === undefined ? Promise.resolve() : Promise.reject(this.refusal);
+    return await this.onPost(path, body);
   };
   remove = (path: string, uid?: string): Promise<void> => {
     this.removed.push(uid === undefined ? path : `${path} ${uid}`);

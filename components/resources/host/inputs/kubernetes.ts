@@ -82,6 +82,8 @@ export const kubernetesPreflightInputs = defineInputs({
    * belong to the cluster. Default: neither is checked.
    */
   statefulSet: z.string().min(1).optional(),
+  /** Name of the region's witness, whose objects also belong to the cluster. Default: none. */
+  witness: z.string().min(1).optional(),
   /** Whether the kit creates the namespace. Otherwise it must exist. */
   createNamespace: z.boolean(),
   /**
@@ -95,11 +97,8 @@ export const kubernetesPreflightInputs = defineInputs({
   objects: z.array(requiredObjectSchema).default([]),
   /** CRDs that must be installed. Default: none. */
   definitions: z.array(requiredCrdSchema).default([]),
-  /**
-   * The planned pods, with `metadata` (name, labels, annotations) and `spec`. They are checked against admission control
-   * (pod security, quotas, limits and others) if the namespace exists and the kit does not create it. Default: none.
-   */
-  pods: z.array(z.record(z.string(), z.unknown())).default([]),
+  /** Ignored, because WorkloadPreflight checks the pods. */
+  pods: z.array(wireMap).default([]),
   /**
    * Objects that will be created in the namespace. If the kit does not create the namespace, names that others use are
    * rejected. Default: none.
@@ -120,6 +119,21 @@ export const kubernetesPreflightInputs = defineInputs({
   dnsNames: z.array(z.string()).optional(),
   /** Labels that some Kubernetes node must have. On a cloud, which may add nodes, a mismatch is a warning. Default: none. */
   nodeSelector: z.record(z.string(), z.string()).optional(),
+});
+
+export const kubernetesWorkloadPreflightInputs = defineInputs({
+  connection: kubernetesConnectionSchema,
+  namespace: z.string().min(1),
+  /** The manifests of the planned StatefulSets, Deployments and CronJobs. */
+  workloads: z.array(wireMap),
+  /** Values for the placeholders in the manifests. They are separate, because a first preview does not know them. Default: none. */
+  placeholders: z.record(z.string(), z.string()).default({}),
+  /** As in `target.kubernetes`. Default: `fixed`. */
+  userIds: z.enum(["fixed", "platform"]).default("fixed"),
+  /** Whether a test pod pulls each new image before an existing workload gets it. Default: true. */
+  checkImages: z.boolean().default(true),
+  /** Timeout for each of those pulls. Default: `5m`. */
+  pullTimeout: durationInput.default("5m"),
 });
 
 export const kubernetesMembersBeforeInputs = defineInputs({

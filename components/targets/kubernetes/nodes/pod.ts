@@ -2,7 +2,7 @@
 import type { types } from "@pulumi/kubernetes";
 import { checksumOf, type ClusterSpec } from "@quorumkit/schema";
 import { isClustered } from "../../../plan/clustered.ts";
-import { selectorLabels } from "../../../plan/kubernetes-names.ts";
+import { nodeLabel, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import type { Layout } from "../object.ts";
 import { componentByRole, restrictedPodSpec, podMetadata, pullSecrets, toSeconds } from "../common.ts";
@@ -14,11 +14,10 @@ import { hostsFile, getLocalVoters } from "./voters.ts";
 
 type Toleration = ClusterSpec["target"]["kubernetes"]["scheduling"]["tolerations"][number];
 
-/** Label on both members and gateways, because Service selectors cannot match one of several values. */
-const nodeLabel = { "quorumkit.io/node": "true" } as const;
+const nodeLabels = { [nodeLabel]: "true" };
 
 export function nodeSelector(spec: Pick<ClusterSpec, "name">): Record<string, string> {
-  return { ...selectorLabels(spec), ...nodeLabel };
+  return { ...selectorLabels(spec), ...nodeLabels };
 }
 
 /**
@@ -34,7 +33,7 @@ export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: read
   const { runtimeClassName } = sidecar;
   return {
     metadata: podMetadata(spec, componentByRole[node.role], {
-      labels: nodeLabel,
+      labels: nodeLabels,
       annotations: restartAnnotations(layout),
     }),
     spec: {
