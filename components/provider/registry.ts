@@ -26,6 +26,7 @@ import { withForwards } from "./kubernetes/members.ts";
 import { preflight } from "./kubernetes/preflight.ts";
 import { withRetries } from "./kubernetes/retries.ts";
 import { serviceAddress } from "./kubernetes/service-address.ts";
+import { workloadPreflight } from "./kubernetes/workloads/handler.ts";
 import { clusterPlacement } from "./process/cluster-placement.ts";
 import { nodeProcess } from "./process/handler.ts";
 import { clusterCertificates } from "./security/cluster-certificates.ts";
@@ -66,6 +67,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
   ["quorumkit:cluster:LeaderLast", leaderLast({ connect: nodeApi, inspect: inspectNode, timeoutMs: electionMs })],
   ["quorumkit:kubernetes:ClusterPreflight", withRetries(preflight(connectKubernetes))],
+  ["quorumkit:kubernetes:WorkloadPreflight", withRetries(workloadPreflight(connectKubernetes))],
   ["quorumkit:kubernetes:DriftRepair", withRetries(driftRepair(connectKubernetes))],
   [
     "quorumkit:kubernetes:MembersBefore",

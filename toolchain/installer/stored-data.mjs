@@ -84,7 +84,7 @@ export const auxiliaryKinds = [
     "quorumkit",
     "EndpointReady FixedOptions ImagePreflight LeaderLast MembersReady NodeReady RandomToken",
   ),
-  ...qualifyKinds("quorumkit", "ClusterIdentity IdentityConfirmation"),
+  ...qualifyKinds("quorumkit", "ClusterIdentity IdentityConfirmation WorkloadPreflight"),
   ...qualifyKinds("quorumkit", "BalancerTrust HostPreflight PushedImages ServiceAddress ServiceFiles ServiceReady"),
   ...qualifyKinds(
     "kubernetes",

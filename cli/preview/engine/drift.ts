@@ -50,6 +50,7 @@ function isDerivedChange({ type, changes }: Step): boolean {
     "quorumkit:cluster:LeaderLast",
     "quorumkit:cluster:ClusterMembers",
     "quorumkit:kubernetes:MembersReady",
+    "quorumkit:kubernetes:WorkloadPreflight",
   ].includes(type);
 }
 
