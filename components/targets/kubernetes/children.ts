@@ -47,15 +47,15 @@ export function createChildren(context: KubernetesContext): Children {
   const preflight = createPreflight(context);
   const main = preparePart(context, preflight);
   const witness = context.shape.witness && preparePart(getWitnessContext(context, context.shape.witness), preflight);
-  const workloadPreflight = createWorkloadPreflight(context, witness ? [main, witness] : [main], preflight);
+  const namespace = main.namespace === undefined ? [] : [main.namespace];
+  const workloadPreflight = createWorkloadPreflight(context, witness ? [main, witness] : [main], [
+    preflight,
+    ...namespace,
+  ]);
   const children = createPart(main, { preflight, workloadPreflight }, [], guardMembers);
   if (witness === undefined) return children;
-  const { namespace } = children.objects;
-  return {
-    ...children,
-    // A witness is not guarded. If the witnesses lose their record of the primary, a failover needs `--force`.
-    witness: createPart(witness, { preflight, workloadPreflight }, namespace ? [namespace] : []),
-  };
+  // A witness is not guarded. If the witnesses lose their record of the primary, a failover needs `--force`.
+  return { ...children, witness: createPart(witness, { preflight, workloadPreflight }, namespace) };
 }
 
 function getWitnessContext(context: KubernetesContext, shape: KubernetesPlan): KubernetesContext {
@@ -84,16 +84,19 @@ function createPreflight(context: KubernetesContext): KubernetesPreflight {
   return new KubernetesPreflight(`${name}-preflight`, override(context, "preflight", args, []), { parent: component });
 }
 
-/** Creates a part's credentials, which its pod templates depend on. */
+/** Creates what the check of a part's pods needs: their credentials, and the namespace if it is the part's. */
 function preparePart(context: KubernetesContext, preflight: KubernetesPreflight) {
   const credentials = createCredentials(context);
   const joinToken = credentials.token?.token ?? readJoinToken(context, preflight);
-  return { context, credentials, joinToken, sources: getDeferredSources(context, credentials, joinToken) };
+  const sources = getDeferredSources(context, credentials, joinToken);
+  const planned = context.shape.objects.find(({ key }) => key === "namespace");
+  const namespace = planned && declareObject(context, planned, sources, [preflight]);
+  return { context, credentials, joinToken, sources, namespace };
 }
 
 /** Creates one member StatefulSet and all that belongs to it, in the order of an update. Another part creates `shared`. */
 function createPart(
-  { context, credentials, joinToken, sources }: ReturnType<typeof preparePart>,
+  { context, credentials, joinToken, sources, namespace }: ReturnType<typeof preparePart>,
   { preflight, workloadPreflight }: Pick<Children, "preflight" | "workloadPreflight">,
   shared: pulumi.Resource[],
   createGuard?: typeof guardMembers,
@@ -102,9 +105,7 @@ function createPart(
   const password = credentials.backupPassword;
 
   // The namespace is deleted last, because deleting it with terminating pods takes minutes.
-  const objects: Children["objects"] = {};
-  const namespace = context.shape.objects.find(({ key }) => key === "namespace");
-  if (namespace !== undefined) objects[namespace.key] = declareObject(context, namespace, sources, [preflight]);
+  const objects: Children["objects"] = namespace === undefined ? {} : { namespace };
 
   const place = [preflight, workloadPreflight, ...shared, ...Object.values(objects)];
   const guard = createGuard?.(context, password, place);
@@ -112,7 +113,7 @@ function createPart(
   const prerequisites = [preflight, workloadPreflight, ...shared, ...checks];
   const before = createMembersBefore(context, members, [...place, ...checks]);
   const allSources = { ...sources, admission: (id: string) => getAdmissionFile(before, id) };
-  for (const object of context.shape.objects.filter((each) => each !== namespace)) {
+  for (const object of context.shape.objects.filter(({ key }) => key !== "namespace")) {
     const dependsOn = [...prerequisites, ...object.after.flatMap((key) => objects[key] ?? [])];
     if (object.key === "nodes") dependsOn.push(before);
     objects[object.key] = declareObject(context, object, allSources, dependsOn);

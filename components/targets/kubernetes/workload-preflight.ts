@@ -19,7 +19,7 @@ const generatedNames: readonly DeferredName[] = ["secret-name", "rolls"];
 export function createWorkloadPreflight(
   context: KubernetesContext,
   parts: readonly Part[],
-  preflight: pulumi.Resource,
+  dependsOn: pulumi.Resource[],
 ): KubernetesWorkloadPreflight {
   const { component, name, plan, shape, connection } = context;
   const placeholders = parts.flatMap((part) =>
@@ -36,7 +36,7 @@ export function createWorkloadPreflight(
   const args = override(context, "workload-preflight", planned, []);
   return new KubernetesWorkloadPreflight(`${name}-workload-preflight`, args, {
     parent: component,
-    dependsOn: [preflight],
+    dependsOn,
   });
 }
 

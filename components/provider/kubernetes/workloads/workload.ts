@@ -10,7 +10,9 @@ import { parseQuantity } from "../volumes.ts";
 const strings = z.record(z.string(), z.string()).default({});
 
 /** An override may give a quantity as a number. */
-export const quantities = z.record(z.string(), z.coerce.string()).default({});
+const quantityMap = z.record(z.string(), z.coerce.string());
+
+export const quantities = quantityMap.default({});
 
 const container = z.looseObject({
   name: z.string(),
@@ -27,7 +29,8 @@ export const podSpecSchema = z.looseObject({
   imagePullSecrets: z.array(z.object({ name: z.string() })).default([]),
   nodeName: z.string().optional(),
   priorityClassName: z.string().optional(),
-  overhead: quantities.optional(),
+  // Kubernetes rejects an empty overhead.
+  overhead: quantityMap.optional(),
 });
 
 const template = z.object({ metadata: z.object({ labels: strings, annotations: strings }), spec: podSpecSchema });
