@@ -170,11 +170,11 @@ test("a Kubernetes node is drained: one member moves at a time, and no request f
   await kubernetes.kubectl("uncordon", pod.machine);
 });
 
-test("a missing image is reported, and the old pods keep serving", async (t) => {
+test("without the image check, a missing image stops one member, and the old pods keep serving", async (t) => {
   await withLoad(t, async () => {
-    const text = await timed(t, "up with a missing image", () =>
-      stack.failingUp({ ...rolling, target: { kubernetes: { image: "quorumkit/node:none" } } }),
-    );
+    const missing = { ...rolling, target: { kubernetes: { image: "quorumkit/node:none" } } };
+    const unchecked = { "workload-preflight": { merge: { checkImages: false } } };
+    const text = await timed(t, "up with a missing image", () => stack.failingUp(missing, unchecked));
     assert.match(text, /quorumkit\/node:none/);
     assert.match(text, /ErrImagePull|ImagePullBackOff/);
     assert.match(text, new RegExp(`${clusterName}-3`));

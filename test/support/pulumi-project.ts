@@ -197,8 +197,8 @@ export abstract class StackUnderTest {
   }
 
   /** Runs an update that must fail and returns its output. */
-  async failingUp(changes: Changes): Promise<string> {
-    await this.write(changes);
+  async failingUp(changes: Changes, overrides?: Record<string, unknown>): Promise<string> {
+    await this.write(changes, overrides);
     return this.#failing("up", "--yes", "--skip-preview");
   }
 
