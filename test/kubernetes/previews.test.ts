@@ -163,6 +163,8 @@ test("members: two more join", async () => {
 });
 
 test("a violation of a mandatory policy is rejected", async () => {
-  await stack.write(applied, { nodes: { merge: { spec: { template: { spec: { hostNetwork: true } } } } } });
+  // The namespace admits this, so only the policy pack rejects it.
+  const path = "/spec/template/spec/containers/0/securityContext/readOnlyRootFilesystem";
+  await stack.write(applied, { nodes: { patch: [{ op: "replace", path, value: false }] } });
   assert.match((await assertPrediction("policy", "refused")).reason, /Policy pack quorumkit: \S+ violates /);
 });

@@ -156,9 +156,10 @@ test("lists a region's placeholder hosts, load balancers and DNS names, includin
     domain: name === "east" ? "east.example.com" : `${name}.internal`,
   }));
   const regions = { mode: "standby", here: "west", secret: "0123456789abcdef".repeat(4), list };
-  const { placeholderHosts, loadBalancers, dnsNames } = getPreflightInputs(
+  const { placeholderHosts, loadBalancers, dnsNames, witness } = getPreflightInputs(
     createPlan({ preset: "production", backup: { storage: { type: "s3" } }, regions }),
   );
+  assert.equal(witness, "orders-witness-west");
   assert.deepEqual(placeholderHosts, [{ name: "east.example.com", option: "regions.list[1].domain" }]);
   assert.deepEqual(loadBalancers, [
     { service: "orders-public", className: "service.k8s.aws/nlb" },
