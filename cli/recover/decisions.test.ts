@@ -98,3 +98,11 @@ test("the diagnosis recommends the matching command", () => {
   assert.match(recommend(oneDown, [...data, intact("c")]), /Check the logs/);
   assert.match(recommend([ready("a", "new", ["a"]), ready("b"), ready("c")], data), /Split brain.*--member a`/);
 });
+
+test("the diagnosis recommends one replacement for all empty members, unless it would be rejected", () => {
+  const five = ["a", "b", "c", "d", "e"];
+  const members = [...five.slice(0, 3).map((id) => ready(id, "old", five)), down("d"), down("e")];
+  const data = [intact("a"), intact("b"), intact("c"), empty("d")];
+  assert.match(recommend(members, [...data, empty("e")]), /Run `quorumkit recover replace --member d e`\.$/);
+  assert.match(recommend(members, [...data, intact("e")]), /--member d` cannot run yet.*these are not: e/);
+});

@@ -129,15 +129,16 @@ export function recommend(members: readonly MemberStatus[], data: readonly Membe
   const sides = [...Map.groupBy(ready, ({ view }) => view?.clusterId).values()].sort((a, b) => b.length - a.length);
   const [largest = [], ...smaller] = sides;
   if (smaller[0]?.length === largest.length) return "Split brain without a larger side. Choose the side to keep.";
-  if (smaller.length > 0) return `Split brain. ${suggestReplacement(smaller.flat())}`;
+  if (smaller.length > 0) return `Split brain. ${suggestReplacement(members, smaller.flat())}`;
   const clusterId = largest[0]?.view?.clusterId;
   const unusable = data.filter(
     (each) =>
       each.state === "corrupted" ||
+      (each.state === "empty" && !ready.some(({ id }) => id === each.id)) ||
       (each.state === "intact" && clusterId !== undefined && (each.cluster_id ?? clusterId) !== clusterId),
   );
   if (unusable.length > 0)
-    return `The cluster has a quorum, but not all data is usable. ${suggestReplacement(unusable)}`;
+    return `The cluster has a quorum, but not all members have usable data. ${suggestReplacement(members, unusable)}`;
   return "The cluster has a quorum. Check the logs of the members that are not ready; `pulumi up` starts stopped containers.";
 }
 
@@ -145,8 +146,17 @@ function newestFirst(left: { term: number; index: number }, right: typeof left):
   return right.term - left.term || right.index - left.index;
 }
 
-function suggestReplacement(members: readonly { id: string }[]): string {
-  return `Run \`quorumkit recover replace --member ${members.map(({ id }) => id).join(" ")}\`.`;
+/** Recommends the command only if it would accept these members. */
+function suggestReplacement(members: readonly MemberStatus[], replaced: readonly { id: string }[]): string {
+  const ids = replaced.map(({ id }) => id);
+  const command = `\`quorumkit recover replace --member ${ids.join(" ")}\``;
+  try {
+    checkReplacement(members, ids);
+    return `Run ${command}.`;
+  } catch (error) {
+    if (error instanceof RefusalError) return `${command} cannot run yet. ${error.message}`;
+    throw error;
+  }
 }
 
 function listIds(members: readonly { id: string }[]): string {

@@ -50,7 +50,10 @@ export function addRecoverCommand(program: Command, context: CliContext): void {
       run({ name: "quorum", member, force, acceptPartialData }, options),
     );
 
-  addProcedure("replace", "Move the data of members aside and let them rejoin. For corruption and split brain.")
+  addProcedure(
+    "replace",
+    "Move the data of members aside and let them rejoin. For lost volumes, corruption and split brain.",
+  )
     .requiredOption("--member <id...>", "the members to replace")
     .action(({ member, ...options }: RecoverOptions & { member: string[] }) =>
       run({ name: "replace", members: member }, options),
