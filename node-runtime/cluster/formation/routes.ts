@@ -194,7 +194,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         tags,
         summary: "Join a node to the cluster",
         description:
-          "Used between nodes, and signed with the join token. The node becomes a learner, and a voter once it has caught up. Idempotent until the node has started. A node that reports data loss replaces its previous member. Only the leader does this, only while all other voters are healthy, and at most once a minute.",
+          "Used between nodes, and signed with the join token. The node becomes a learner, and a voter once it has caught up. Idempotent until the node has started. A node that reports data loss replaces its previous member. Only the leader does this, only while a quorum of the voters is healthy, and at most once a minute.",
         body: joinRequest,
         response: { 200: joinResponse, ...problemResponses(400, 401, 403, 409, 429, 503) },
       },

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { ApiProblem } from "../../http/problem.ts";
 import { until } from "../testing/etcd-members.ts";
 import { quickTiming, startTestCluster, type TestCluster } from "../testing/in-process-cluster.ts";
+import { raiseAlarm } from "../testing/raise-alarm.ts";
 import type { Member } from "./members.ts";
 
 /** Presence expires before the member counts as lost. */
@@ -82,18 +83,19 @@ test("never removes a member that is up, and removes an unresponsive one at most
   assert.equal((await cluster.node(leader).membership.members()).members.length, 3);
 });
 
-test("removes no member and changes nothing while another voter is down", async (t) => {
+test("removes no member and changes nothing while the leader's own data is corrupted", async (t) => {
   const cluster = await startTestCluster(t, 5, { timing });
   const leader = await cluster.leader();
-  const [lost = "", missing = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
+  const [lost = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
   const member = await fetchMember(cluster, leader, lost);
   await lose(cluster, lost);
-  await lose(cluster, missing);
+  for (const { id } of [member, await fetchMember(cluster, leader, leader)]) {
+    await raiseAlarm(cluster.members.member(leader).clientUrl, id, "CORRUPT");
+  }
   await until(
     async () =>
       (await tryRemove(cluster, leader, lost, member)) ===
-      `quorum-would-be-lost: cannot replace ${lost} now: other members are also unreachable (${missing}); bring them back first`,
+      `conflict: cannot replace ${lost} now (also unhealthy: ${leader}): the leader is unhealthy, so its data must not be copied`,
   );
   assert.equal((await cluster.node(leader).membership.members()).members.length, 5);
-  assert.deepEqual(await cluster.node(leader).events({ limit: 10, types: ["member-data-lost"] }), []);
 });

@@ -1,16 +1,21 @@
 /**
  * Removes a member whose data is lost, so that its node can rejoin automatically. The requesting node has authenticated with
  * the join token and claims to have no data. That claim alone is not trusted: the member must have been unresponsive for a
- * while, every other voter must be healthy, and removal happens at most once a minute. A removed member never votes again
- * under its old Raft id, whatever happens to its data.
+ * while, and removal happens at most once a minute. A removed member never votes again under its old Raft id, whatever
+ * happens to its data.
+ *
+ * Other members may be lost or down too. The removal is a log entry, so the quorum that commits it has every acknowledged
+ * write, and removing a voter that is down never raises the size of the quorum.
  */
 import { ApiProblem } from "../../http/problem.ts";
+import { hasAlarm } from "../../store/etcd/alarms.ts";
+import type { ClusterEvent } from "../events/event.ts";
 import { rejoinsPrefix } from "../keys.ts";
 import type { ClusterContext } from "../context.ts";
-import { toApiProblem, unhealthyClusterRetry } from "./etcd-admin.ts";
+import { disarmOrphanedAlarms, toApiProblem, unhealthyClusterRetry } from "./etcd-admin.ts";
 import { type Member, type MemberList, getMemberName, requireAllowed, formatEtcdId } from "./members.ts";
-import { evaluateMembershipChange, type Voter } from "./quorum.ts";
-import type { MemberStatusPoll } from "./member-status-poll.ts";
+import { evaluateMembershipChange } from "./quorum.ts";
+import { type MemberReport, type MemberStatusPoll, toVoters } from "./member-status-poll.ts";
 
 /** Since when a member has been unresponsive at every join request, and the time of the last request. */
 interface UnresponsivePeriod {
@@ -26,14 +31,34 @@ export class LostMembers {
     this.#context = context;
   }
 
-  /** @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has then changed */
+  /** @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`, `conflict`; nothing has then changed */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
-    const { isLeader, poller, client, directory, logger, changes } = this.#context;
+    const { isLeader, poller, client, recorder } = this.#context;
     if (!isLeader()) throw new ApiProblem("not-leader", "only the leader can replace a member that has lost its data");
     const poll = await poller.pollFresh();
-    this.#assertUnresponsive(nodeId, member, poll);
-    assertOtherVotersHealthy(member, poll);
-    const undo = await this.#recordRejoin(nodeId, member);
+    const report = poll.reports.find((each) => each.member.id === member.id);
+    this.#assertUnresponsive(nodeId, report);
+    assertRemovable(member, poll);
+    const event = this.#createEvent(nodeId, member);
+    const errors = report?.errors ?? [];
+    // The member's alarm blocks all writes until it is removed, so nothing can be recorded first.
+    if (hasAlarm(errors, "CORRUPT") || hasAlarm(errors, "NOSPACE")) {
+      const list = await this.#removeMember(nodeId, member);
+      recorder.enqueue({ id: event.id, build: () => Promise.resolve({ event }) });
+      await disarmOrphanedAlarms(client, list.members);
+      return list;
+    }
+    const clearCooldown = await this.#recordRejoin(nodeId, event);
+    try {
+      return await this.#removeMember(nodeId, member);
+    } catch (error) {
+      await clearCooldown();
+      throw error;
+    }
+  }
+
+  async #removeMember(nodeId: string, member: Member): Promise<MemberList> {
+    const { client, directory, logger, changes } = this.#context;
     try {
       const response = await unhealthyClusterRetry.execute(() => client.memberRemove(member.id));
       this.#unresponsivePeriods.delete(nodeId);
@@ -43,17 +68,16 @@ export class LostMembers {
       );
       return directory.update(response);
     } catch (error) {
-      await undo();
       throw toApiProblem(error, `cannot remove the old member of ${nodeId}`);
     } finally {
       changes.emit("membership");
     }
   }
 
-  #assertUnresponsive(nodeId: string, member: Member, { reports }: MemberStatusPoll): void {
+  #assertUnresponsive(nodeId: string, report: MemberReport | undefined): void {
     const { unresponsiveMilliseconds } = this.#context.timing.lost;
     const requestedAt = performance.now();
-    if (reports.find((report) => report.member.id === member.id)?.reachable === true) {
+    if (report?.reachable === true) {
       this.#unresponsivePeriods.delete(nodeId);
       throw createNodeIsUpError(nodeId, "its etcd is responding");
     }
@@ -62,7 +86,8 @@ export class LostMembers {
     const since =
       known === undefined || requestedAt - known.lastRequestAt > unresponsiveMilliseconds ? requestedAt : known.since;
     this.#unresponsivePeriods.set(nodeId, { since, lastRequestAt: requestedAt });
-    if (this.#context.presence.values.has(nodeId))
+    // No lease expires under the CORRUPT alarm, so a presence record then proves nothing.
+    if (this.#context.presence.values.has(nodeId) && !hasAlarm(report?.errors ?? [], "CORRUPT"))
       throw createNodeIsUpError(nodeId, "it sent a heartbeat in the last few seconds");
     if (requestedAt - since >= unresponsiveMilliseconds) return;
     throw new ApiProblem(
@@ -73,12 +98,20 @@ export class LostMembers {
     );
   }
 
+  #createEvent(nodeId: string, member: Member): ClusterEvent {
+    const { now, nodeId: self } = this.#context;
+    const memberId = formatEtcdId(member.id);
+    const id = `member-data-lost/${memberId}`;
+    const at = new Date(now()).toISOString();
+    return { type: "member-data-lost", id, at, written_by: self, node: nodeId, member_id: memberId };
+  }
+
   /**
    * Records the upcoming removal and starts the cooldown. Throws if the node rejoined recently.
    * @returns a function that cancels the cooldown
    */
-  async #recordRejoin(nodeId: string, member: Member): Promise<() => Promise<void>> {
-    const { store, events, now, nodeId: self } = this.#context;
+  async #recordRejoin(nodeId: string, event: ClusterEvent): Promise<() => Promise<void>> {
+    const { store, events } = this.#context;
     const { cooldownMilliseconds } = this.#context.timing.lost;
     const key = rejoinsPrefix + nodeId;
     const { id: lease } = await store.grantLease(cooldownMilliseconds);
@@ -86,13 +119,10 @@ export class LostMembers {
       // If this fails, the lease expires.
       await store.revokeLease(lease).catch(() => undefined);
     };
-    const memberId = formatEtcdId(member.id);
-    const at = new Date(now()).toISOString();
-    const event = { type: "member-data-lost", id: `member-data-lost/${memberId}`, at, written_by: self } as const;
     for (;;) {
-      const written = await events.append([{ ...event, node: nodeId, member_id: memberId }], {
+      const written = await events.append([event], {
         compare: [{ key, target: "createRevision", operator: "=", value: 0 }],
-        then: [{ operation: "put", key, value: at, lease }],
+        then: [{ operation: "put", key, value: event.at, lease }],
       });
       if (written !== undefined) return clearCooldown;
       // The conflict may have been with another event.
@@ -113,18 +143,14 @@ function createNodeIsUpError(nodeId: string, evidence: string): ApiProblem {
   return new ApiProblem("node-id-taken", detail);
 }
 
-/** No other voter may be down: with two replicas missing, the removed one could have held the last copy of a write. */
-function assertOtherVotersHealthy(member: Member, { reports }: MemberStatusPoll): void {
-  const context = `cannot replace ${getMemberName(member)} now`;
-  const voters = reports.filter((report) => !report.member.learner);
-  const missing = voters.filter((report) => report.member.id !== member.id && !report.healthy);
-  if (missing.length > 0) {
-    throw new ApiProblem(
-      "quorum-would-be-lost",
-      `${context}: other members are also unreachable (${missing.map((report) => getMemberName(report.member)).join(", ")}); bring them back first`,
-    );
+/** Fails unless a healthy quorum commits the removal, and the leader's data is fit to be copied. */
+function assertRemovable(member: Member, { reports, leaderId }: MemberStatusPoll): void {
+  const unhealthy = reports.filter((report) => !report.healthy && report.member.id !== member.id);
+  const names = unhealthy.map((report) => getMemberName(report.member)).join(", ");
+  const context = `cannot replace ${getMemberName(member)} now${names === "" ? "" : ` (also unhealthy: ${names})`}`;
+  if (unhealthy.some((report) => report.member.id === leaderId)) {
+    throw new ApiProblem("conflict", `${context}: the leader is unhealthy, so its data must not be copied`);
   }
   if (member.learner) return;
-  const voterHealth = voters.map(({ member: { id }, healthy }): Voter => ({ id, healthy }));
-  requireAllowed(evaluateMembershipChange(voterHealth, { kind: "remove", id: member.id }), context);
+  requireAllowed(evaluateMembershipChange(toVoters(reports), { kind: "remove", id: member.id }), context);
 }

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { rename } from "node:fs/promises";
 import { test } from "node:test";
 import { RunningCluster } from "../../../test/support/running-cluster.ts";
+import { until } from "../../../test/support/until.ts";
+import { raiseAlarm } from "../../cluster/testing/raise-alarm.ts";
 
 interface Members {
   members: { node_id: string; member_id: string; voter: boolean }[];
@@ -48,4 +51,66 @@ test("a node that lost its volume rejoins as a new member with all data; if two 
   assert.equal(waiting.ready, false);
   const [one, two] = await Promise.all([running.readiness(lost), running.readiness(other)]);
   assert.deepEqual([one.ready, two.ready], [false, false]);
+});
+
+test("two of five members lose their volumes and rejoin, and the old volumes never serve again", async (t) => {
+  const running = await RunningCluster.start(t, 5);
+  const leader = await running.leader();
+  const [follower = "", kept = ""] = running.others(leader);
+  const lost = [leader, follower];
+  const before = await memberIds(running, kept);
+  await running.put(leader, "kept", "before");
+  const oldVolume = (id: string): string => `${running.setup(id).dataDirectory}-old`;
+  await Promise.all(lost.map((id) => running.kill(id)));
+  for (const id of lost) await rename(running.setup(id).dataDirectory, oldVolume(id));
+  for (const id of lost) running.launch(id);
+
+  // Writes continue while the memberships change.
+  await until("a write is acknowledged", 90_000, () => running.put(kept, "count", 0));
+  let count = 0;
+  await until("both are voters again", 180_000, async () => {
+    await running.put(kept, "count", count + 1);
+    count += 1;
+    const now = await memberIds(running, kept);
+    return lost.every((id) => now.has(id) && now.get(id) !== before.get(id)) || undefined;
+  });
+  await running.ready();
+  await running.waitForVoters(kept, running.others());
+  for (const id of lost) {
+    assert.equal((await running.expectOk(id, "/api/v1/kv/kept"))["value"], "before");
+    assert.equal((await running.expectOk(id, "/api/v1/kv/count"))["value"], count);
+  }
+
+  const rejoined = await memberIds(running, kept);
+  for (const id of lost) {
+    await running.kill(id);
+    await running.setup(id).remove();
+    await rename(oldVolume(id), running.setup(id).dataDirectory);
+  }
+  for (const id of lost) running.launch(id);
+  for (const id of lost) await running.readiness(id, ({ ready, reasons }) => !ready && /removed/.test(reasons.join()));
+  await until("a write is acknowledged", 90_000, () => running.put(kept, "after", true));
+  assert.equal((await running.expectOk(kept, "/api/v1/kv/count"))["value"], count);
+  assert.deepEqual(await memberIds(running, kept), rejoined);
+});
+
+test("an empty member rejoins although its CORRUPT alarm blocks all writes and another member is down", async (t) => {
+  const running = await RunningCluster.start(t, 5);
+  const leader = await running.leader();
+  const [corrupted = "", down = ""] = running.others(leader);
+  await running.put(leader, "kept", "before");
+  const before = await memberIds(running, leader);
+  await running.kill(down);
+  await raiseAlarm(running.setup(leader).engineUrl, BigInt(`0x${before.get(corrupted) ?? ""}`).toString(), "CORRUPT");
+  await running.kill(corrupted);
+  await running.setup(corrupted).remove();
+  running.launch(corrupted);
+  await running.ready([corrupted]);
+  await running.put(corrupted, "after", true);
+
+  running.launch(down);
+  await running.ready();
+  await running.waitForVoters(leader, running.others());
+  assert.equal((await running.expectOk(corrupted, "/api/v1/kv/kept"))["value"], "before");
+  assert.equal((await memberIds(running, leader)).get(down), before.get(down));
 });
