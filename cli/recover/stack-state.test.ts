@@ -11,10 +11,10 @@ const members = (cluster: string): object => ({
   outputs: { cluster, joinToken: secret("token"), nodes: [] },
 });
 
-const onKubernetes = (namespace: string): object => ({
+const onKubernetes = (namespace: string, cluster = "orders"): object => ({
   type: "quorumkit:kubernetes:MembersBefore",
   outputs: {
-    cluster: "orders",
+    cluster,
     namespace,
     statefulSet: "orders",
     joinToken: secret("token"),
@@ -63,4 +63,12 @@ test("a cluster is selected only if the choice is unambiguous", () => {
   assert.throws(() => selectCluster(clusters, "orders"), /several clusters/);
   assert.throws(() => selectCluster(clusters, "other"), /no cluster other/);
   assert.throws(() => selectCluster(findClusters({ deployment: {} }), undefined), /no ComposeCluster/);
+});
+
+test("a region's witness is selected only by name, or if the region has nothing else", () => {
+  const resources = [onKubernetes("west", "orders-witness"), onKubernetes("west")];
+  const region = findClusters({ deployment: { resources } });
+  assert.equal(selectCluster(region, undefined).cluster, "orders");
+  assert.equal(selectCluster(region, "orders-witness").cluster, "orders-witness");
+  assert.equal(selectCluster(region.slice(0, 1), undefined).cluster, "orders-witness");
 });

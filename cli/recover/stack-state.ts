@@ -90,11 +90,24 @@ export function selectCluster(clusters: readonly DeployedCluster[], name: string
       "the stack has no ComposeCluster, KubernetesCluster or HostCluster. For a single node or a local cluster, run `quorumkit-node recover` on its host.",
     );
   }
-  const [match, ...others] = clusters.filter((each) => name === undefined || getClusterNames(each).includes(name));
+  const [match, ...others] = clusters.filter((each) =>
+    name === undefined ? !isWitnessOf(each, clusters) : getClusterNames(each).includes(name),
+  );
   if (match !== undefined && others.length === 0) return match;
   const choices = clusters.map((each) => getClusterNames(each).at(-1)).join(", ");
   const problem = match === undefined ? `has no cluster ${name ?? ""}` : "has several clusters";
   throw new Error(`the stack ${problem}. Choose one with --cluster: ${choices}`);
+}
+
+/** A region's witness runs beside its members, and is selected only by name. */
+function isWitnessOf(witness: DeployedCluster, clusters: readonly DeployedCluster[]): boolean {
+  if (witness.platform !== "kubernetes") return false;
+  return clusters.some(
+    (each) =>
+      each.platform === "kubernetes" &&
+      each.namespace === witness.namespace &&
+      `${each.cluster}-witness` === witness.cluster,
+  );
 }
 
 /** Clusters in different namespaces may have the same name. */
