@@ -31,13 +31,15 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
       "Install missing tools (Pulumi, its plugins, etcd, images), then run `pulumi up` for a stack. Safe to run " +
         "again: it applies only the differences and restarts any node that has died.",
     )
+    .option("--refresh", "read the real resources first, and recreate those that were deleted outside Pulumi", false)
     .option("--json", "print the stack outputs as JSON on stdout, and everything else on stderr", false)
-    .action(({ stack, json, yes }: ConfirmOptions & { json: boolean }) =>
+    .action(({ stack, refresh, json, yes }: ConfirmOptions & { refresh: boolean; json: boolean }) =>
       printResult(async () => {
         const { startStack } = await script("stack.mjs");
         const project = await requireProject(directory);
         await ensureImages(project, stack);
-        return startStack({ project, stack, json, yes, stop: formatCommand("stop", stack) });
+        if (refresh) await ensureProvider(warn);
+        return startStack({ project, stack, refresh, json, yes, stop: formatCommand("stop", stack) });
       }),
     );
 

@@ -29,21 +29,23 @@ const flags = ["--yes", "--skip-preview"];
 
 /**
  * Runs `pulumi up`.
- * @param {ConfirmableRequest & { stop: string, pulumiCommand?: string, json?: boolean }} request `stop` is the command that
- * destroys the stack, and `pulumiCommand` is how the user runs Pulumi
+ * @param {ConfirmableRequest & { stop: string, pulumiCommand?: string, json?: boolean, refresh?: boolean }} request `stop` is
+ * the command that destroys the stack, and `pulumiCommand` is how the user runs Pulumi
  * @returns {Promise<string>} the outputs as JSON, or a summary to print
  */
-export async function startStack({ project, stack, stop, pulumiCommand, json = false, yes = false }) {
+export async function startStack({ project, stack, stop, pulumiCommand, json = false, yes = false, refresh = false }) {
   checkStackFile(stack, project);
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack, ["--create"]);
   if (select.code !== 0) throw toStackProblem(`Creating stack "${stack}"`, select.stderr);
-  await confirmUpdate(pulumi, stack, await readState(pulumi, stack), yes);
+  const extraArgs = refresh ? ["--refresh"] : [];
+  await confirmUpdate(pulumi, stack, await readState(pulumi, stack), yes, extraArgs);
   await update(
     pulumi,
     stack,
     "fix the error above, then run this again; resources that are already running stay up",
     json,
+    extraArgs,
   );
   const outputs = await readOutputs(pulumi, stack);
   if (json) return JSON.stringify(outputs, null, 2);
@@ -113,10 +115,11 @@ export async function stopStack({ project, stack, start, yes = false, deleteKeys
  * @param {string} stack
  * @param {State} state
  * @param {boolean} yes
+ * @param {string[]} [extraArgs] those of the update that change its steps
  */
-async function confirmUpdate(pulumi, stack, state, yes) {
+async function confirmUpdate(pulumi, stack, state, yes, extraArgs = []) {
   if (!isDestructive(assessDeletion(state.resources))) return;
-  const deletions = await previewDeletions(pulumi, stack, state);
+  const deletions = await previewDeletions(pulumi, stack, state, extraArgs);
   if (deletions === undefined) {
     const lines = [`\`pulumi preview --stack ${stack}\` failed, so it is unknown whether this update deletes data.`];
     return confirmOrAbort(pulumi, stack, state, lines, yes);
@@ -302,13 +305,14 @@ async function readState({ cli, env, project }, stack) {
  * @param {PulumiContext} pulumi
  * @param {string} stack
  * @param {State} state
+ * @param {string[]} extraArgs
  * @returns {Promise<StateResource[] | undefined>} what `pulumi up` would delete or replace; undefined if the preview
  *   fails
  */
-async function previewDeletions({ cli, env, project }, stack, { resources }) {
+async function previewDeletions({ cli, env, project }, stack, { resources }, extraArgs) {
   const args = ["preview", "--json", "--show-replacement-steps", "--non-interactive", "--stack", stack];
   logNote("checking whether the update deletes data");
-  const result = await capture(cli, args, { cwd: project, env });
+  const result = await capture(cli, [...args, ...extraArgs], { cwd: project, env });
   if (result.code !== 0) return undefined;
   /** @type {{ steps?: { op: string, oldState: StateResource }[] }} */
   const { steps = [] } = JSON.parse(result.stdout);
