@@ -103,6 +103,14 @@ test("a corrupted member is found and replaced", async (t) => {
   await assertAllKeys();
 });
 
+test("start --refresh recreates a removed container and its volume", async () => {
+  await engine.docker("rm", "--force", container(3));
+  await engine.docker("volume", "rm", `${container(3)}-data`);
+  const { code, stdout, stderr } = await scenario.start("--refresh");
+  assert.equal(code, 0, stdout + stderr);
+  await assertAllKeys();
+});
+
 test("an emergency restart keeps every key", async (t) => {
   await scenario.runPageCommands(t, "runbooks/procedures/emergency-restart.md");
   await assertAllKeys();

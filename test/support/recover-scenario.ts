@@ -43,6 +43,10 @@ export class RecoverScenario {
     return tryRun(process.execPath, this.#commandLine(args), this.#options);
   }
 
+  start(...args: string[]): Promise<CommandResult> {
+    return tryRun(process.execPath, [cli, "start", "--stack", this.#stack.name, ...args], this.#options);
+  }
+
   /** Kills the command as soon as it prints this text, so that it cannot clean up. */
   async killAt(text: string, ...args: string[]): Promise<void> {
     const child = spawn(process.execPath, this.#commandLine(args), this.#options);

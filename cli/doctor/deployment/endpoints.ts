@@ -160,7 +160,7 @@ async function* examineEndpoint(
       healthResponse.pick({ node_id: true }),
     );
     const isOwn = nodeIds.includes(id);
-    const fix = `stop the other cluster or correct the address, and run pulumi up --refresh --stack ${context.stack}`;
+    const fix = `stop the other cluster or correct the address, and run npx quorumkit start --refresh --stack ${context.stack}`;
     yield isOwn
       ? { name, state: "ok", found: `${label} responds` }
       : { name, state: "failed", found: `${label} is served by ${id}, which is not a node of this stack`, fix };

@@ -28,7 +28,7 @@ export function checkCertificate(
   if (error !== undefined && error !== "CERT_HAS_EXPIRED" && error !== "ERR_TLS_CERT_ALTNAME_INVALID") {
     const trusted = issuedByKit ? "this stack's CA" : "a CA that this host trusts";
     const fix = issuedByKit
-      ? `a different server may have this address, or a key rotation did not finish: run pulumi up --refresh --stack ${stack}`
+      ? `a different server may have this address, or a key rotation did not finish: run npx quorumkit start --refresh --stack ${stack}`
       : "add the intermediate certificates to the certificate file, or pass a private CA with --ca-file";
     return { name, state: "failed", found: `${subject} is not signed by ${trusted} (${error}; issuer ${issuer})`, fix };
   }
