@@ -170,7 +170,7 @@ async function waitUntilHealthy(inputs: Inputs, { signal }: Context): Promise<vo
   throw new Error(`${unitName(inputs.name)} on ${inputs.host} ${reason}`);
 }
 
-async function isHealthy(inputs: Inputs): Promise<boolean> {
+export async function isHealthy(inputs: Inputs): Promise<boolean> {
   const { healthCheck } = inputs;
   if (!healthCheck.startsWith("http:")) return (await runRemote(inputs, healthCheck)).code === 0;
   return (await request(inputs, healthCheck).catch(() => undefined))?.status === 200;
