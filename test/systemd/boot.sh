@@ -27,6 +27,9 @@ mount -t tmpfs tmpfs dev/shm
 ln -s pts/ptmx dev/ptmx
 ln -s /proc/self/fd dev/fd
 mount -t tmpfs -o mode=755 tmpfs run
+# Each boot has its own ID, as under systemd-nspawn.
+cat /proc/sys/kernel/random/uuid > run/boot_id
+mount --bind -o ro run/boot_id proc/sys/kernel/random/boot_id
 
 # The cgroup hierarchies that this machine has; in the new cgroup namespace each shows this host's part only.
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
@@ -49,5 +52,6 @@ cd /
 umount -l /before
 rmdir /before
 # systemd takes `container` as the sign that it is not on hardware of its own.
-exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin \
+# Without CAP_SYS_BOOT it cannot ask the kernel to reboot, and exits at the end of a shutdown.
+exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin setpriv --bounding-set -sys_boot --inh-caps -sys_boot \
   /lib/systemd/systemd --system --log-target=console --log-level=warning --show-status=no

@@ -49,6 +49,8 @@ export interface SystemdHost {
   powerOn: () => Promise<void>;
   /** Powers it off, and boots its disk with a new address. */
   changeAddress: () => Promise<SystemdHost>;
+  /** True from the end of its own shutdown, as after `systemctl reboot`, until `powerOff`. Only `powerOn` boots it again. */
+  hasShutDown: () => boolean;
 }
 
 export interface HostNetwork extends AsyncDisposable {
@@ -134,8 +136,9 @@ export async function createHostNetwork(): Promise<HostNetwork> {
     };
     resources.defer(powerOff);
     await powerOn();
+    const hasShutDown = (): boolean => booted !== undefined && hasExited(booted.unshare);
     const findNetworkNamespace = () => `/proc/${booted?.pid ?? 0}/ns/net`;
-    return { address, sshPort: 22, ...files, ...ssh, findNetworkNamespace, powerOff, powerOn, changeAddress };
+    return { address, sshPort: 22, ...files, ...ssh, findNetworkNamespace, powerOff, powerOn, hasShutDown, changeAddress };
   };
   return { ownAddress: `${prefix}.1`, ...files, addHost, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
@@ -279,11 +282,15 @@ async function accepts(port: number): Promise<true> {
   return true;
 }
 
+function hasExited({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode !== null || signalCode !== null;
+}
+
 async function kill({ unshare, pid, cgroup }: BootedHost): Promise<void> {
-  const exited = unshare.exitCode === null && unshare.signalCode === null ? once(unshare, "close") : undefined;
+  const exited = hasExited(unshare) ? undefined : once(unshare, "close");
   // The link goes first, because a host without power does not reset its connections.
   await tryRun("ip", ["link", "delete", `qk${pid}`]);
-  await tryRun("kill", ["-s", "KILL", String(pid)]);
+  if (!hasExited(unshare)) await tryRun("kill", ["-s", "KILL", String(pid)]);
   await exited;
   for (const hierarchy of [
     "/sys/fs/cgroup",
