@@ -21,6 +21,12 @@ export function parseDirectoryName(text: string): string {
   return text;
 }
 
+/** Checks only the syntax, because the schema's parser is too slow to load for every command. */
+export function parseTimeout(text: string): string {
+  if (!/^[1-9]\d*[smh]$/.test(text)) throw new InvalidArgumentError("It must be a duration such as 90s or 10m.");
+  return text;
+}
+
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ npx quorumkit ${line}`).join("\n")}\n`;
 }

@@ -1,13 +1,13 @@
 /** Runs a subcommand of `quorumkit recover`. */
-import { createInterface } from "node:readline/promises";
 import { parseDuration } from "@quorumkit/schema";
+import { createTerminalOperator, type Operator, withInterrupt } from "../operator.ts";
 import type { CliContext } from "../options.ts";
 import { docsPath } from "../docs.ts";
 import type { QuorumRequest } from "./decisions.ts";
 import { diagnose } from "./diagnose.ts";
 import { type ClusterHandle, probeCluster } from "./members.ts";
 import { type ClusterSelector, openCluster } from "./open-cluster.ts";
-import { type Operator, recoverQuorum, replaceMembers, restartCluster, stopCluster } from "./procedures.ts";
+import { recoverQuorum, replaceMembers, restartCluster, stopCluster } from "./procedures.ts";
 
 export interface RecoverOptions extends ClusterSelector {
   timeout: string;
@@ -20,30 +20,21 @@ export type RecoverAction =
   | { name: "replace"; members: readonly string[] }
   | { name: "exec"; member: string; args: readonly string[] };
 
-export async function recoverCommand(
-  action: RecoverAction,
-  options: RecoverOptions,
-  context: CliContext,
-): Promise<void> {
-  // The first signal lets the command remove its one-off containers. A second one ends it immediately.
-  const controller = new AbortController();
-  const interrupt = (): void => {
-    controller.abort();
-  };
-  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
-  const { signal } = controller;
-  try {
-    const cluster = await openCluster(context.directory, options, {
-      timeout: parseDuration(options.timeout),
-      signal,
-    });
-    checkAction(action, cluster);
-    await runAction(action, cluster, terminalOperator(options, context, signal), context);
-  } catch (error) {
-    throw signal.aborted ? new Error("interrupted. Run the same command again to continue.", { cause: error }) : error;
-  } finally {
-    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
-  }
+export function recoverCommand(action: RecoverAction, options: RecoverOptions, context: CliContext): Promise<void> {
+  return withInterrupt(async (signal) => {
+    try {
+      const cluster = await openCluster(context.directory, options, {
+        timeout: parseDuration(options.timeout),
+        signal,
+      });
+      checkAction(action, cluster);
+      await runAction(action, cluster, createTerminalOperator(options, context, signal), context);
+    } catch (error) {
+      throw signal.aborted
+        ? new Error("interrupted. Run the same command again to continue.", { cause: error })
+        : error;
+    }
+  });
 }
 
 function checkAction(action: RecoverAction, { deployed }: ClusterHandle): void {
@@ -91,22 +82,4 @@ async function runAction(
       exitWith(await run(action.member, action.args, { stdout: print, stderr: printError }));
     }
   }
-}
-
-function terminalOperator({ yes }: RecoverOptions, { print }: CliContext, signal: AbortSignal): Operator {
-  return {
-    log: (line) => {
-      print(`${line}\n`);
-    },
-    confirm: async (plan) => {
-      print(`${plan.join("\n")}\n`);
-      if (yes === true) return;
-      if (!process.stdin.isTTY) throw new Error("nothing was changed. Pass --yes to run this plan without a prompt.");
-      const prompt = createInterface({ input: process.stdin, output: process.stderr });
-      const input = await prompt.question("Type yes to continue: ", { signal }).finally(() => {
-        prompt.close();
-      });
-      if (input.trim() !== "yes") throw new Error("nothing was changed.");
-    },
-  };
 }

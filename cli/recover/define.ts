@@ -1,6 +1,6 @@
 /** Defines `quorumkit recover` and its subcommands. */
-import { type Command, InvalidArgumentError } from "commander";
-import { addColourOption, examples, type CliContext } from "../options.ts";
+import type { Command } from "commander";
+import { addColourOption, examples, type CliContext, parseTimeout } from "../options.ts";
 import type { RecoverAction, RecoverOptions } from "./command.ts";
 import type { QuorumRequest } from "./decisions.ts";
 
@@ -29,7 +29,7 @@ export function addRecoverCommand(program: Command, context: CliContext): void {
       .description(description)
       .requiredOption("--stack <stack>", "the Pulumi stack")
       .option("--cluster <name>", "the cluster, if the stack has several")
-      .option("--timeout <duration>", "how long each wait may make no progress", duration, "5m");
+      .option("--timeout <duration>", "how long each wait may make no progress", parseTimeout, "5m");
     addColourOption(command);
     return command;
   };
@@ -73,10 +73,4 @@ export function addRecoverCommand(program: Command, context: CliContext): void {
     .action((args: string[], { member, ...options }: RecoverOptions & { member: string }) =>
       run({ name: "exec", member, args }, options),
     );
-}
-
-/** Checks only the syntax, because the schema's parser is too slow to load for every command. */
-function duration(text: string): string {
-  if (!/^[1-9]\d*[smh]$/.test(text)) throw new InvalidArgumentError("It must be a duration such as 90s or 10m.");
-  return text;
 }

@@ -18,16 +18,21 @@ export async function openCluster(
   { stack, cluster }: ClusterSelector,
   options: WaitOptions,
 ): Promise<ClusterHandle> {
+  const deployed = selectCluster(findClusters(await exportStack(directory, stack)), cluster);
+  if (deployed.platform === "hosts") return { deployed, platform: hostsPlatform(deployed, options), ...options };
+  const platform =
+    deployed.platform === "docker" ? dockerPlatform(deployed, options) : await kubernetesPlatform(deployed, options);
+  return { deployed, platform, ...options };
+}
+
+/** Returns the state with its secrets, and changes to the project's directory. */
+export async function exportStack(directory: string, stack: string): Promise<unknown> {
   const { cli, env, project } = await openPulumi(openProject(directory));
   // The secrets include the join token, which authenticates the health checks.
   const args = ["stack", "export", `--stack=${stack}`, "--show-secrets", "--non-interactive"];
   const { code, stdout, stderr } = await capture(cli, args, { cwd: project, env });
   if (code !== 0) throw new Error(`cannot read the state of stack ${stack}: ${stderr.trim()}`);
-  const deployed = selectCluster(findClusters(JSON.parse(stdout)), cluster);
   // A relative kubeconfig path in the state is relative to the project.
   process.chdir(project);
-  if (deployed.platform === "hosts") return { deployed, platform: hostsPlatform(deployed, options), ...options };
-  const platform =
-    deployed.platform === "docker" ? dockerPlatform(deployed, options) : await kubernetesPlatform(deployed, options);
-  return { deployed, platform, ...options };
+  return JSON.parse(stdout) as unknown;
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Operator } from "../operator.ts";
 import type { ClusterHandle } from "./members.ts";
-import { type Operator, recoverQuorum } from "./procedures.ts";
+import { recoverQuorum } from "./procedures.ts";
 
 const intact = (index: number): object => ({ state: "intact", cluster_id: "old", term: 2, index });
 const agreeing: Operator = { log: () => undefined, confirm: () => Promise.resolve() };

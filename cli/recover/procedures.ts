@@ -1,6 +1,7 @@
 /** The procedures that change a cluster. Each one reads the current state first, so it can be rerun after an interruption. */
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import { forceSingleResult, resetResult } from "@quorumkit/schema/internal/recovery.ts";
+import type { Operator } from "../operator.ts";
 import {
   checkReplacement,
   hasQuorum,
@@ -19,12 +20,6 @@ import {
   runRecoveryStep,
   waitUntilHealthy,
 } from "./members.ts";
-
-export interface Operator {
-  log: (line: string) => void;
-  /** Shows the plan. Throws unless the operator agrees. */
-  confirm: (plan: readonly string[]) => Promise<void>;
-}
 
 /** A member may still report that it is ready for a few seconds after the quorum was lost. In milliseconds. */
 const quorumLossDelay = 15_000;
