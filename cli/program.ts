@@ -24,6 +24,7 @@ import {
   withStack,
 } from "./options.ts";
 import { addPreviewCommand } from "./preview/define.ts";
+import { addRebootCommand } from "./reboot/define.ts";
 import { addRecoverCommand } from "./recover/define.ts";
 import type { RenderOptions } from "./render.ts";
 import { addToolCommands } from "./tool-commands.ts";
@@ -163,6 +164,7 @@ export function buildProgram(context: CliContext, colours: Terminal["colours"]):
   addPreviewCommand(program, context);
   addRegionsCommand(program, context);
   addMoveCommand(program, context);
+  addRebootCommand(program, context);
   addImportCommand(program, context);
   addHashCommand(program, context);
   program.commandsGroup("Repair a cluster:");

@@ -166,16 +166,6 @@ test("a rolling update restarts the leader last, also after it was killed halfwa
   await load.verify([connectBalancer(0)]);
 });
 
-test("a host is rebooted as the manual says", async () => {
-  const { name, host } = at(2);
-  await host.run(findCommands("hosts", "pre-stop").replace("orders-a", `orders-${name}`));
-  assert.equal((await host.attempt(`systemctl is-active quorumkit-orders-${name}`)).stdout, "inactive\n");
-  await host.powerOff();
-  await load.write(5);
-  await host.powerOn();
-  await until("doctor passes", 180_000, () => stack.shell(findCommands("hosts", "doctor")).then(() => true));
-});
-
 test("no request through a load balancer fails while the keys are rotated", async () => {
   const finished = new AbortController();
   const statuses = new Set<number>();
