@@ -28,25 +28,17 @@ export interface DeployedHostCluster {
   hosts: DeployedHost[];
 }
 
-const properties = z.record(z.string(), z.unknown()).default({});
-
 const resourceSchema = z.object({
-  urn: z.string(),
   type: z.string(),
   parent: z.string().optional(),
   delete: z.boolean().default(false),
-  inputs: properties,
-  outputs: properties,
+  outputs: z.record(z.string(), z.unknown()).default({}),
 });
 
 const exportSchema = z.object({ deployment: z.object({ resources: z.array(resourceSchema) }) });
 
-const preflightSchema = z.object({ hosts: z.array(z.object({ ...sshInputs, name: z.string() })) });
-
-const componentArgs = z.object({
-  target: z.object({
-    hosts: z.object({ list: z.array(z.object({ name: z.string(), away: z.boolean().default(false) })) }),
-  }),
+const preflightSchema = z.object({
+  hosts: z.array(z.object({ ...sshInputs, name: z.string(), away: z.boolean().default(false) })),
 });
 
 /** @param exported the output of `pulumi stack export --show-secrets` */
@@ -60,14 +52,12 @@ export function findHostCluster(exported: unknown, name: string | undefined): De
     ({ type, outputs }) => type === "quorumkit:host:HostPreflight" && outputs["cluster"] === cluster,
   );
   if (preflight === undefined) throw new Error(`the state has no hosts of ${cluster}. Run \`pulumi up\` first.`);
-  const component = resources.find(({ urn }) => urn === preflight.parent);
-  const listed = componentArgs.safeParse(component?.inputs).data?.target.hosts.list ?? [];
   const listOutputs = (type: string, host: string) =>
     resources
       .filter((each) => each.parent === preflight.parent && each.type === type && each.outputs["host"] === host)
       .map(({ outputs }) => outputs);
 
-  const hosts = preflightSchema.parse(preflight.outputs).hosts.map(({ name: hostName, ...ssh }): DeployedHost => {
+  const hosts = preflightSchema.parse(preflight.outputs).hosts.map(({ name: hostName, away, ...ssh }): DeployedHost => {
     const [node] = listOutputs("quorumkit:host:NodeUnit", ssh.host).map(toClusterNode);
     const services = listOutputs("quorumkit:host:ServiceUnit", ssh.host);
     return {
@@ -76,7 +66,7 @@ export function findHostCluster(exported: unknown, name: string | undefined): De
       node,
       isMember: members.some(({ id }) => id === node?.id),
       services: services.map((outputs) => readInputs(serviceUnitInputs, outputs)),
-      isAway: listed.some((each) => each.name === hostName && each.away),
+      isAway: away,
     };
   });
   // Such a member may run although its unit is not recorded, and its host would be rebooted without the stop rule.
