@@ -46,7 +46,7 @@ export function dockerPlatform(cluster: DockerCluster, { timeout, signal }: Wait
     const text = await inspectContainer({ dockerHost, container }, "{{json .}}");
     if (text !== undefined) return inspected.parse(JSON.parse(text));
     throw new Error(
-      `container ${container} does not exist. Recreate it with \`npx quorumkit start --refresh\`, then run this command again. ` +
+      `container ${container} does not exist. Recreate it with \`npx quorumkit start --refresh --stack STACK\`, then run this command again. ` +
         "Without a quorum that update fails after it has created the container.",
     );
   };
