@@ -1,5 +1,7 @@
-/** A background loop that runs until it is closed. Each round sets the next delay, and `wake` skips that delay. */
-import { setTimeout as delay } from "node:timers/promises";
+/**
+ * A background loop that runs until it is closed. Each round sets the next delay, and `wake` skips that delay. A waiting loop
+ * does not keep the process alive.
+ */
 import { ExponentialBackoff } from "cockatiel";
 import type { Logger } from "pino";
 import { runInSpan } from "./spans.ts";
@@ -14,6 +16,8 @@ export interface LoopOptions {
   onError: (error: unknown, consecutiveFailures: number) => void;
   /** Initial and maximum delay of the jittered backoff after failed rounds. Default 100 and 2000. */
   backoffMilliseconds?: { initial: number; max: number };
+  /** By default, the first round runs immediately. */
+  firstDelayMilliseconds?: number;
 }
 
 /** Returns an `onError` that logs one warning for each series of failures. */
@@ -30,9 +34,27 @@ export class Loop {
   readonly #options: LoopOptions;
   readonly #stop = new AbortController();
   readonly #finished: Promise<void>;
-  #wake = new AbortController();
+  #isWoken = false;
+  #endPause: (() => void) | undefined;
 
-  /** Runs the first round immediately. */
+  /**
+   * Calls `work` at a fixed rate, for the first time after one interval. If it returns a promise, the next call waits for it.
+   * The work must handle its own errors: any other ends the loop with an unhandled rejection.
+   */
+  static every(milliseconds: number, work: () => void | Promise<void>): Loop {
+    return new Loop({
+      firstDelayMilliseconds: milliseconds,
+      round: async () => {
+        const startedAt = performance.now();
+        await work();
+        return milliseconds - Math.floor(performance.now() - startedAt);
+      },
+      onError: (error) => {
+        throw error;
+      },
+    });
+  }
+
   constructor(options: LoopOptions) {
     this.#options = options;
     this.#finished = runInSpan(undefined, () => this.#run());
@@ -40,22 +62,26 @@ export class Loop {
 
   /** Starts the next round immediately, or as soon as the current one finishes. */
   wake(): void {
-    this.#wake.abort();
+    this.#isWoken = true;
+    this.#endPause?.();
   }
 
-  /** Resolves when the current round has finished. */
+  /** No round starts after this call. Resolves when the current round has finished. */
   async close(): Promise<void> {
     this.#stop.abort();
+    this.wake();
     await this.#finished;
   }
 
   async #run(): Promise<void> {
-    const { round, onError, backoffMilliseconds: { initial, max } = { initial: 100, max: 2_000 } } = this.#options;
+    const { round, onError, firstDelayMilliseconds } = this.#options;
+    const { initial, max } = this.#options.backoffMilliseconds ?? { initial: 100, max: 2_000 };
     const initialBackoff = new ExponentialBackoff({ initialDelay: initial, maxDelay: max });
     let backoff: ReturnType<typeof initialBackoff.next> | undefined;
     let consecutiveFailures = 0;
+    if (firstDelayMilliseconds !== undefined) await this.#pause(firstDelayMilliseconds);
     while (!this.#stopped()) {
-      this.#wake = new AbortController();
+      this.#isWoken = false;
       let wait: number;
       try {
         wait = await round(this.#stop.signal);
@@ -77,8 +103,14 @@ export class Loop {
   }
 
   async #pause(milliseconds: number): Promise<void> {
-    const signal = AbortSignal.any([this.#stop.signal, this.#wake.signal]);
+    if (this.#isWoken) return;
     const wait = Math.min(Math.max(milliseconds, 0), maxTimerMilliseconds);
-    await delay(wait, undefined, { signal, ref: false }).catch(() => undefined);
+    const { promise, resolve } = Promise.withResolvers<undefined>();
+    const timer = setTimeout(resolve, wait, undefined).unref();
+    this.#endPause = () => {
+      resolve(undefined);
+    };
+    await promise;
+    clearTimeout(timer);
   }
 }
