@@ -48,7 +48,7 @@ export class Balancer {
   #applyLoop: Loop | undefined;
   #tracer: Tracer | undefined;
   #latencies = new LatencyTracker();
-  #adaptTimer: NodeJS.Timeout | undefined;
+  #adaptLoop: Loop | undefined;
   /** Set if nginx must reload even though its config is unchanged. */
   #forceReload = false;
   readonly #reloadMutex = new Mutex();
@@ -122,7 +122,7 @@ export class Balancer {
   /** Finishes in-flight requests and stops. */
   async stop(): Promise<void> {
     this.log.info("stopping");
-    clearInterval(this.#adaptTimer);
+    void this.#adaptLoop?.close();
     await this.#nginx.stop(parseDuration(this.#settings.config.nginx.stopTimeout));
     await this.#close();
     this.log.info("stopped");
@@ -190,11 +190,11 @@ export class Balancer {
 
   /** Starts without measurements, because they are relative to the settings. */
   #startAdapting(): void {
-    clearInterval(this.#adaptTimer);
+    void this.#adaptLoop?.close();
     this.#latencies = new LatencyTracker();
     const { adaptive } = this.#settings.config.upstreams;
     if (adaptive === undefined) return;
-    this.#adaptTimer = setInterval(() => {
+    this.#adaptLoop = Loop.every(parseDuration(adaptive.interval), () => {
       const before = this.#planReads();
       this.#latencies.evaluate(adaptive);
       const after = this.#planReads();
@@ -202,7 +202,7 @@ export class Balancer {
       const weights = Object.fromEntries(after.nodes.map(({ id, weight }) => [id, weight]));
       this.log.info({ strategy: after.strategy, weights }, "latency changed; rebalancing reads");
       this.#applyLoop?.wake();
-    }, parseDuration(adaptive.interval)).unref();
+    });
   }
 
   #planReads(): ReadPlan {

@@ -1,5 +1,6 @@
 /** Measures event loop delay. A node with a blocked loop cannot respond in time although its process is alive. */
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { Loop } from "./loop.ts";
 
 /** Delay in the latest window, in milliseconds. */
 export interface LoopDelay {
@@ -16,7 +17,7 @@ export const stuckMilliseconds = 3_000;
 
 export class EventLoopMonitor {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMilliseconds });
-  readonly #timer: NodeJS.Timeout;
+  readonly #loop: Loop;
   #latest: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
   readonly #listeners: ((meanMilliseconds: number) => void)[] = [];
   #windowStartedAt = performance.now();
@@ -26,10 +27,9 @@ export class EventLoopMonitor {
 
   constructor() {
     this.#histogram.enable();
-    this.#timer = setInterval(() => {
+    this.#loop = Loop.every(sampleMilliseconds, () => {
       this.#sample();
-    }, sampleMilliseconds);
-    this.#timer.unref();
+    });
   }
 
   get delay(): LoopDelay {
@@ -46,7 +46,7 @@ export class EventLoopMonitor {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#loop.close();
     this.#histogram.disable();
   }
 

@@ -4,6 +4,7 @@
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
+import { Loop } from "../common/loop.ts";
 import { onTerminate, terminateRequest } from "./access/open-requests.ts";
 import { ApiProblem } from "./problem.ts";
 
@@ -22,15 +23,11 @@ export class Deadlines {
   /** @param limitMilliseconds time from request headers to response; may be exceeded by up to a second */
   constructor(app: FastifyInstance, limitMilliseconds: number) {
     this.#limit = limitMilliseconds;
-    const timer = setInterval(
-      () => {
-        this.#sweep();
-      },
-      Math.min(sweepIntervalMs, limitMilliseconds),
-    );
-    timer.unref();
+    const loop = Loop.every(Math.min(sweepIntervalMs, limitMilliseconds), () => {
+      this.#sweep();
+    });
     app.addHook("onClose", (_app, done) => {
-      clearInterval(timer);
+      void loop.close();
       done();
     });
   }

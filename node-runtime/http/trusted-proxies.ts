@@ -3,6 +3,7 @@ import { lookup } from "node:dns/promises";
 import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
+import { Loop } from "../common/loop.ts";
 import { withTimeout } from "../common/phases.ts";
 import { createNetworkCheck, type NetworkCheck } from "../common/networks.ts";
 import { retryLater } from "./problem.ts";
@@ -39,7 +40,7 @@ export class TrustedProxies {
   /** Lookups that are still pending after their timeout. A second one for the same name would also hang. */
   readonly #pending = new Map<string, Promise<readonly string[]>>();
   readonly #untrusted = new Map<string, number>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #loop: Loop;
   #trusted: NetworkCheck = () => false;
   /** Whether the latest lookup of some name ended without a result. */
   #isIncomplete = false;
@@ -49,8 +50,7 @@ export class TrustedProxies {
   constructor(entries: readonly string[], now: () => number, dnsLookup = systemLookup) {
     this.#now = now;
     this.#dnsLookup = dnsLookup;
-    this.#timer = setInterval(() => void this.refresh(), refreshMilliseconds);
-    this.#timer.unref();
+    this.#loop = Loop.every(refreshMilliseconds, () => this.refresh());
     this.configure(entries);
   }
 
@@ -108,7 +108,7 @@ export class TrustedProxies {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    void this.#loop.close();
   }
 
   #start(): Promise<void> {

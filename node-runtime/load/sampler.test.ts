@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
+import { mockLoopTimers } from "../common/testing/timers.ts";
 import { intervalSeconds, LoadSampler, windowSeconds, type LoadSources } from "./sampler.ts";
 
 /** Creates sources that change only when the test updates them. */
@@ -111,19 +112,15 @@ test("the latest 15 minutes are kept", async () => {
   assert.equal(samples[0]?.at, 1_700_000_000_000 + 7 * 5_000);
 });
 
-test("the timer samples until it is stopped", () => {
+test("samples periodically until it is stopped", async (t) => {
   const { sampler } = fixture();
-  mock.timers.enable({ apis: ["setInterval"] });
-  try {
-    const sample = mock.method(sampler, "sample", () => Promise.resolve());
-    sampler.start();
-    sampler.start();
-    mock.timers.tick(15_000);
-    assert.equal(sample.mock.callCount(), 3);
-    sampler.stop();
-    mock.timers.tick(15_000);
-    assert.equal(sample.mock.callCount(), 3);
-  } finally {
-    mock.timers.reset();
-  }
+  const advance = mockLoopTimers(t);
+  const sample = t.mock.method(sampler, "sample", () => Promise.resolve());
+  sampler.start();
+  sampler.start();
+  for (let round = 0; round < 3; round += 1) await advance(5_000);
+  assert.equal(sample.mock.callCount(), 3);
+  sampler.stop();
+  await advance(15_000);
+  assert.equal(sample.mock.callCount(), 3);
 });

@@ -1,5 +1,6 @@
 /** Keeps the node's recent load in memory, so that the status page works without Prometheus. */
 import type { LoopDelay } from "../common/event-loop.ts";
+import { Loop } from "../common/loop.ts";
 import { withTimeout } from "../common/phases.ts";
 import { LatencyHistogram, RingBuffer } from "../common/series.ts";
 
@@ -62,23 +63,20 @@ export class LoadSampler {
   #responses = 0;
   #errors = 0;
   #lastSnapshot: CounterSnapshot;
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
 
   constructor(sources: LoadSources) {
     this.#sources = sources;
     this.#lastSnapshot = { elapsed: sources.elapsed(), cpuMicroseconds: sources.cpuMicroseconds(), commits: null };
   }
 
-  /** Starts sampling. The timer does not keep the process alive. */
   start(): void {
-    this.#timer ??= setInterval(() => {
-      void this.sample();
-    }, intervalSeconds * 1000).unref();
+    this.#loop ??= Loop.every(intervalSeconds * 1000, () => this.sample());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    void this.#loop?.close();
+    this.#loop = undefined;
   }
 
   /**

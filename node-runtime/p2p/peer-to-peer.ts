@@ -1,5 +1,6 @@
 /** The node's side of peer-to-peer: manages the libp2p worker and the state that outlives it. */
 import type { Logger } from "pino";
+import { Loop } from "../common/loop.ts";
 import { raceAbort } from "../common/race-abort.ts";
 import { workerUrl } from "../common/worker-url.ts";
 import type { HealingTracker } from "../metrics/healing-meter.ts";
@@ -65,7 +66,7 @@ export class PeerToPeer implements P2pView {
   #configured: { allowed: readonly string[]; peers: readonly KnownNode[] } | undefined;
   #peerId: string | null = null;
   #lastFetchId = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
 
   constructor(options: PeerToPeerOptions) {
     this.#options = options;
@@ -89,11 +90,11 @@ export class PeerToPeer implements P2pView {
   /** Returns immediately, because the node never waits for peer-to-peer. */
   start(): void {
     this.#supervisor.start();
-    this.#timer = setInterval(() => void this.#publish(), this.#interval).unref();
+    this.#loop = Loop.every(this.#interval, () => void this.#publish());
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    void this.#loop?.close();
     await this.#supervisor.stop();
   }
 

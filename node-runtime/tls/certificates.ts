@@ -3,6 +3,7 @@ import { type FSWatcher, watch } from "node:fs";
 import { dirname } from "node:path";
 import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
+import { Loop } from "../common/loop.ts";
 import { describeError } from "../config/file.ts";
 import { type CertificateMaterial, type CertificatePaths, readMaterial } from "./material.ts";
 
@@ -27,7 +28,7 @@ export class CertificateFiles {
   readonly #settings: CertificateSettings;
   readonly #listeners = new Set<(material: CertificateMaterial) => void>();
   readonly #watchers: FSWatcher[] = [];
-  readonly #timer: NodeJS.Timeout;
+  readonly #loop: Loop;
   #current: CertificateMaterial;
   #settling: NodeJS.Timeout | undefined;
   #checking: Promise<boolean> = Promise.resolve(false);
@@ -48,8 +49,7 @@ export class CertificateFiles {
     this.#current = material;
     const files = Object.values(settings.paths).filter((path): path is string => typeof path === "string");
     for (const directory of new Set(files.map((path) => dirname(path)))) this.#watchDirectory(directory);
-    this.#timer = setInterval(() => void this.check(), checkMilliseconds);
-    this.#timer.unref();
+    this.#loop = Loop.every(checkMilliseconds, () => void this.check());
   }
 
   get current(): CertificateMaterial {
@@ -76,7 +76,7 @@ export class CertificateFiles {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    void this.#loop.close();
     clearTimeout(this.#settling);
     for (const watcher of this.#watchers) watcher.close();
     this.#listeners.clear();

@@ -1,5 +1,6 @@
 /** Runs predictive detection: sampling, prediction rounds, peer suspicion, and accuracy tracking. */
 import { type NodeConfig, parseDuration, quotaOf } from "@quorumkit/schema";
+import { Loop } from "../../common/loop.ts";
 import { type DetectionView, type SignalName, signalNames, type FaultToleranceContext } from "../types.ts";
 import type { Reporter } from "../reports.ts";
 import { type Baselines, type PredictionOutcome, Predictor, type PredictionRound } from "./predictor.ts";
@@ -68,7 +69,7 @@ export class Detection {
   #settings: DetectionSettings | undefined;
   #predictor: Predictor | undefined;
   #baselines: Baselines = {};
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
   #round: PredictionRound | undefined;
   #lastRound: number | null = null;
   #outcomes: { outcome: PredictionOutcome; elapsed: number }[] = [];
@@ -82,7 +83,7 @@ export class Detection {
     this.#suspicions = new PeerFailureDetector(options.suspicion);
   }
 
-  /** Applies the settings immediately. Disabling stops the timers and discards all state except the baselines. */
+  /** Applies the settings immediately. Disabling stops the loops and discards all state except the baselines. */
   update(settings: DetectionSettings): void {
     const before = this.#settings;
     this.#settings = settings;
@@ -94,14 +95,14 @@ export class Detection {
     }
     if (this.#predictor === undefined) this.#predictor = new Predictor(settings, this.#baselines);
     else this.#predictor.update(settings);
-    if (this.#timer !== undefined && before?.predictionMilliseconds === settings.predictionMilliseconds) return;
-    clearInterval(this.#timer);
-    this.#timer = setInterval(() => {
+    if (this.#loop !== undefined && before?.predictionMilliseconds === settings.predictionMilliseconds) return;
+    void this.#loop?.close();
+    this.#loop = Loop.every(settings.predictionMilliseconds, () => {
       this.round();
-    }, settings.predictionMilliseconds).unref();
+    });
   }
 
-  /** Runs a prediction round. Called by the timer and by tests. Returns undefined while disabled. */
+  /** Runs a prediction round. Called by the loop and by tests. Returns undefined while disabled. */
   round(): PredictionRound | undefined {
     const { now, elapsed } = this.#options.signals;
     const begin = performance.now();
@@ -159,8 +160,8 @@ export class Detection {
 
   #disable(): void {
     this.#baselines = this.baselines();
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    void this.#loop?.close();
+    this.#loop = undefined;
     this.#predictor = undefined;
     this.#round = undefined;
     this.#lastRound = null;

@@ -1,6 +1,7 @@
 /** Samples all signals while predictive detection is enabled, and keeps one window of samples. */
 import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import type { LoopDelay } from "../../common/event-loop.ts";
+import { Loop } from "../../common/loop.ts";
 import { RingBuffer } from "../../common/series.ts";
 import type { LoadSample } from "../../load/sampler.ts";
 import type { Store, StoreStatus } from "../../store/store.ts";
@@ -191,7 +192,7 @@ export class SignalCollector {
   #samples: RingBuffer<TimedSample> | undefined;
   #window = 0;
   #interval = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
   #reading: Promise<void> | undefined;
 
   /** Inactive until {@link update} enables it. */
@@ -215,12 +216,12 @@ export class SignalCollector {
     return this.#samples?.items() ?? [];
   }
 
-  /** Applies the settings. Disabling stops the timer and drops all samples; resizing the window keeps them. */
+  /** Applies the settings. Disabling stops the loop and drops all samples; resizing the window keeps them. */
   update({ enabled, ...times }: CollectorSettings): void {
     const interval = enabled ? samplingInterval(times) : 0;
     if (interval === this.#interval && times.windowMilliseconds === this.#window) return;
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    void this.#loop?.close();
+    this.#loop = undefined;
     this.#interval = interval;
     this.#window = times.windowMilliseconds;
     if (!enabled) {
@@ -232,9 +233,7 @@ export class SignalCollector {
     this.#samples = new RingBuffer(Math.ceil(times.windowMilliseconds / interval) + 1);
     for (const sample of kept) this.#samples.push(sample);
     this.#reader ??= new SignalReader(this.#sources);
-    this.#timer = setInterval(() => {
-      void this.sample();
-    }, interval).unref();
+    this.#loop = Loop.every(interval, () => this.sample());
   }
 
   /** Takes a sample now. Concurrent callers share it. Never rejects, and does nothing while disabled. */

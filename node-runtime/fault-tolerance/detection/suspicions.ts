@@ -1,5 +1,6 @@
 /** Estimates whether peers have failed, from the heartbeats that this node already receives. Sends no requests. */
 import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
+import { Loop } from "../../common/loop.ts";
 import type { Suspicion } from "../types.ts";
 
 /**
@@ -136,28 +137,28 @@ export class PeerFailureDetector {
   readonly #peers = new Map<string, Peer>();
   #clock: ObserverClock | undefined;
   #observed = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
 
   /** Inactive until {@link update} enables it. */
   constructor(sources: SuspicionSources) {
     this.#sources = sources;
   }
 
-  /** Disabling stops the timer and discards all state. */
+  /** Disabling stops the loop and discards all state. */
   update({ enabled }: { enabled: boolean }): void {
-    if (enabled === (this.#timer !== undefined)) return;
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    if (enabled === (this.#loop !== undefined)) return;
+    void this.#loop?.close();
+    this.#loop = undefined;
     this.#peers.clear();
     this.#observed = 0;
     this.#clock = undefined;
     if (!enabled) return;
-    this.#timer = setInterval(() => {
+    this.#loop = Loop.every(checkIntervalMilliseconds, () => {
       this.check();
-    }, checkIntervalMilliseconds).unref();
+    });
   }
 
-  /** Records the heartbeats since the previous check. Called by the timer and by tests. */
+  /** Records the heartbeats since the previous check. Called by the loop and by tests. */
   check(): void {
     const { peers, heartbeats, elapsed } = this.#sources;
     this.#clock ??= new ObserverClock(maxGapMilliseconds, elapsed());

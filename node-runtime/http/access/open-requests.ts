@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList } from "../../common/in-flight.ts";
+import { Loop } from "../../common/loop.ts";
 import { ApiProblem } from "../problem.ts";
 import type { Guard } from "./guard.ts";
 import { getPrincipalLimits } from "./principal-limits.ts";
@@ -40,7 +41,7 @@ export class OpenRequests {
   readonly #guard: Guard;
   readonly #now: () => number;
   readonly #open = new InFlightList<OpenRequest>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #loop: Loop;
   readonly #unsubscribe: () => void;
 
   constructor(guard: Guard, now: () => number) {
@@ -49,10 +50,9 @@ export class OpenRequests {
     this.#unsubscribe = guard.subscribe(() => {
       for (const open of this.#open.items) if (!open.notified) this.#check(open);
     });
-    this.#timer = setInterval(() => {
+    this.#loop = Loop.every(sweepIntervalMs, () => {
       this.#sweep();
-    }, sweepIntervalMs);
-    this.#timer.unref();
+    });
   }
 
   /** @param expiresAt when the credential expires, if known, in milliseconds since the epoch */
@@ -66,7 +66,7 @@ export class OpenRequests {
 
   close(): void {
     this.#unsubscribe();
-    clearInterval(this.#timer);
+    void this.#loop.close();
   }
 
   #sweep(): void {

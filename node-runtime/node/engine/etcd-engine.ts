@@ -19,6 +19,7 @@ import { admittedPrefix } from "../../cluster/keys.ts";
 import { createClientOpener } from "../../cluster/membership/member-clients.ts";
 import { createPresenceRecord } from "../../cluster/presence/publisher.ts";
 import { waitForWritesToQuiesce } from "../../cluster/stretched/quiesce-writes.ts";
+import { Loop } from "../../common/loop.ts";
 import { CleanupStack } from "../../common/phases.ts";
 import { otherMembers, formatUrl } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
@@ -330,10 +331,9 @@ function syncPeers(node: NodeComponents, cluster: EtcdCluster): () => void {
     node.started.peer = { peerId, addresses: announced };
     cluster.refreshPresence();
   };
-  const timer = setInterval(() => void sync().catch(() => undefined), intervalMilliseconds);
-  timer.unref();
+  const loop = Loop.every(intervalMilliseconds, () => void sync().catch(() => undefined));
   void sync().catch(() => undefined);
   return () => {
-    clearInterval(timer);
+    void loop.close();
   };
 }

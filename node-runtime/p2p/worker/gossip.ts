@@ -1,5 +1,6 @@
 /** Exchanges load records with the other nodes over gossipsub. Only messages from trusted peers are accepted. */
 import { type Message, TopicValidatorResult } from "@libp2p/gossipsub";
+import { Loop } from "../../common/loop.ts";
 import { type DropReason, type LoadRecord, readLoadRecord, recordLimitBytes } from "../load-records.ts";
 import type { Counts } from "../protocol.ts";
 import type { PeerContext } from "./context.ts";
@@ -81,16 +82,16 @@ const intervalMilliseconds = 500;
 export class CountReporter {
   readonly #send: PeerContext["send"];
   #counts: Counts = { ...zeroCounts };
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
 
   constructor(send: PeerContext["send"]) {
     this.#send = send;
   }
 
   start(): void {
-    this.#timer = setInterval(() => {
+    this.#loop = Loop.every(intervalMilliseconds, () => {
       this.flush();
-    }, intervalMilliseconds);
+    });
   }
 
   add(name: keyof Counts, delta: number): void {
@@ -104,7 +105,7 @@ export class CountReporter {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    void this.#loop?.close();
     this.flush();
   }
 }

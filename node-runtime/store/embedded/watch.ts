@@ -1,5 +1,6 @@
 /** Delivers each commit's events to the watches. Events are decoded or read from the history only if a watch may match. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
 import { Watcher as StoreWatcher } from "../watcher.ts";
@@ -57,7 +58,7 @@ function getStoredEventKey([, key]: StoredEvent): string {
 
 export class WatchHub {
   readonly #reader: Reader;
-  readonly #progressInterval: NodeJS.Timeout;
+  readonly #progressLoop: Loop;
   /** Every revision up to this one has been delivered to the synced watches. */
   #tail: number;
   readonly #synced = new Set<Watcher>();
@@ -68,10 +69,9 @@ export class WatchHub {
   constructor(reader: Reader, revision: number, progressIntervalMilliseconds: number) {
     this.#reader = reader;
     this.#tail = revision;
-    this.#progressInterval = setInterval(() => {
+    this.#progressLoop = Loop.every(progressIntervalMilliseconds, () => {
       for (const watcher of this.#synced) watcher.reportProgress(this.#tail);
-    }, progressIntervalMilliseconds);
-    this.#progressInterval.unref();
+    });
   }
 
   /**
@@ -135,7 +135,7 @@ export class WatchHub {
 
   close(): void {
     this.#closed = true;
-    clearInterval(this.#progressInterval);
+    void this.#progressLoop.close();
     for (const watcher of this.#iterated) watcher.wake();
   }
 

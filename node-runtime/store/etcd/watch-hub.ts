@@ -1,4 +1,5 @@
 /** Delivers the feed's revisions to the watches. */
+import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
 import { toKeyInterval } from "../keys.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
@@ -131,16 +132,15 @@ export class WatchHub {
   #tail: number;
   readonly #synced = new Set<Watcher>();
   readonly #iterated = new Set<Watcher>();
-  readonly #progress: NodeJS.Timeout;
+  readonly #progressLoop: Loop;
   #closed = false;
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
     this.#tail = options.tail;
-    this.#progress = setInterval(() => {
+    this.#progressLoop = Loop.every(options.progressIntervalMilliseconds, () => {
       for (const watcher of this.#synced) watcher.reportProgress(this.#tail);
-    }, options.progressIntervalMilliseconds);
-    this.#progress.unref();
+    });
   }
 
   publish(item: RevisionEvents): void {
@@ -170,7 +170,7 @@ export class WatchHub {
 
   close(): void {
     this.#closed = true;
-    clearInterval(this.#progress);
+    void this.#progressLoop.close();
     for (const watcher of this.#iterated) stop(watcher);
   }
 

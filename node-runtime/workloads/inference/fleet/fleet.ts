@@ -1,6 +1,7 @@
 /** All backends of the cluster: local ones, those that other nodes announce, and what this node observes by calling them. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { LeasePublisher } from "../../../cluster/lease-publisher.ts";
+import { Loop } from "../../../common/loop.ts";
 import type { Store } from "../../../store/store.ts";
 import { modelKey } from "../model-name.ts";
 import type { ModelRecords } from "../models/records.ts";
@@ -82,7 +83,7 @@ export class ClusterFleet implements Fleet {
   #byId = new Map<BackendId, LiveBackend>();
   #catalog = new Map<string, CatalogEntry<LiveBackend>>();
   #models: readonly string[] = [];
-  #timers: NodeJS.Timeout[] = [];
+  #loops: Loop[] = [];
   #seenSettings: InferenceSettings | undefined;
 
   constructor(options: FleetOptions) {
@@ -229,21 +230,21 @@ export class ClusterFleet implements Fleet {
     this.#directory.start();
     this.#drains.start();
     this.#announcer.start();
-    const tick = setInterval(() => {
+    const tick = Loop.every(tickMilliseconds, () => {
       this.#syncConfig();
       this.#directory.prune();
       this.#pruneStates();
-    }, tickMilliseconds);
-    const loads = setInterval(() => {
+    });
+    const loads = Loop.every(loadPollMilliseconds, () => {
       this.#pollLoading();
-    }, loadPollMilliseconds);
-    this.#timers = [tick.unref(), loads.unref()];
+    });
+    this.#loops = [tick, loads];
     const first = Promise.all([this.#local.pollAll(), this.#directory.ready, this.#options.records?.ready]);
     await Promise.race([first, delay(startMilliseconds, undefined, { ref: false })]);
   }
 
   async stop(): Promise<void> {
-    for (const timer of this.#timers) clearInterval(timer);
+    for (const loop of this.#loops) void loop.close();
     this.#prober.stop();
     // Without a quorum the withdrawal cannot be written, and the lease expires instead.
     await Promise.race([this.#announcer.withdraw(), delay(withdrawMilliseconds, undefined, { ref: false })]);

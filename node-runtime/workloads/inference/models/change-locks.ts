@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
+import { Loop } from "../../../common/loop.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { Entry } from "../../../store/store.ts";
 import type { InferenceContext } from "../types.ts";
@@ -61,13 +62,11 @@ export class ChangeLocks extends PrefixMirror<true> {
   async acquire(model: string, mode: LockMode, signal: AbortSignal): Promise<ChangeLock> {
     const { store, waitMilliseconds = 30_000 } = this.#options;
     const { id: lease } = await store.grantLease(ttlMilliseconds);
-    const renewal = setInterval(
-      () => void store.keepAliveLease(lease).catch(this.#logError),
-      ttlMilliseconds / 3,
-    ).unref();
+    // A renewal that hangs must not delay the next one, so the loop does not wait for it.
+    const renewal = Loop.every(ttlMilliseconds / 3, () => void store.keepAliveLease(lease).catch(this.#logError));
     const key = `${prefix}${modelKey(model)}#${lease}`;
     const release = async (): Promise<void> => {
-      clearInterval(renewal);
+      void renewal.close();
       await store.revokeLease(lease).catch(this.#logError);
     };
     try {

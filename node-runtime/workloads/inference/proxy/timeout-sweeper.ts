@@ -1,5 +1,6 @@
 /** Enforces the timeouts of backend requests with one periodic sweep instead of a timer per request. */
 import { InFlightList, type InFlightEntry } from "../../../common/in-flight.ts";
+import { Loop } from "../../../common/loop.ts";
 
 export interface TimedRequest {
   /** @param now from `performance.now()` */
@@ -10,13 +11,13 @@ const sweepMilliseconds = 250;
 
 export class TimeoutSweeper {
   readonly #requests = new InFlightList<TimedRequest>();
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
 
   /** @returns the entry to pass to {@link remove} */
   add(request: TimedRequest): InFlightEntry<TimedRequest> {
-    this.#timer ??= setInterval(() => {
+    this.#loop ??= Loop.every(sweepMilliseconds, () => {
       this.#sweep();
-    }, sweepMilliseconds).unref();
+    });
     return this.#requests.add(request);
   }
 
@@ -25,8 +26,8 @@ export class TimeoutSweeper {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    void this.#loop?.close();
+    this.#loop = undefined;
   }
 
   #sweep(): void {
