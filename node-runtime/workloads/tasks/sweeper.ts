@@ -3,6 +3,7 @@
  * due, but checks at least once per sweep interval to pick up work that other nodes left behind. Any number of nodes may
  * sweep: every change is fenced, and work that another node has done is skipped.
  */
+import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { TaskContext } from "./context.ts";
 import {
   dueEnd,
@@ -37,11 +38,12 @@ interface SweeperDeps extends TaskContext {
 
 export class Sweeper {
   readonly #deps: SweeperDeps;
-  #timer: NodeJS.Timeout | undefined;
+  #loop: Loop | undefined;
+  /** When the earliest known item is due, by the node's clock. */
   #wakeAt = Number.POSITIVE_INFINITY;
-  #sweeping: Promise<void> | null = null;
-  #stopped = true;
-  #stopping = false;
+  /** When the next sweep starts, by the monotonic clock. */
+  #sweepAt = 0;
+  #stopped = false;
   #lastSweep: number | null = null;
   #lastError: string | null = null;
 
@@ -56,20 +58,24 @@ export class Sweeper {
 
   start(): void {
     this.#stopped = false;
-    this.#stopping = false;
     this.#sleepUntil(0);
+    this.#loop = new Loop({
+      round: async () => {
+        // `#sleepUntil` wakes the loop only to shorten its pause.
+        if (performance.now() >= this.#sweepAt) await this.#tick();
+        return this.#sweepAt - performance.now();
+      },
+      onError: logFirstFailure(this.#deps.log, "cannot schedule the next task sweep"),
+    });
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#stopping = true;
-    clearTimeout(this.#timer);
-    await this.#sweeping;
+    await this.#loop?.close();
   }
 
   /** Wakes the sweeper earlier if a changed task is due before anything else. */
   scheduleFor({ task, claim }: LocatedTask): void {
-    if (this.#stopped) return;
     const times = [claim?.checkAt, task.notBefore, isFinal(task.status) ? null : task.deadline];
     for (const time of times) if (time !== null && time !== undefined && time < this.#wakeAt) this.#sleepUntil(time);
   }
@@ -86,7 +92,7 @@ export class Sweeper {
 
   /** @param step returns whether it has more work that it can do */
   async #repeat(step: () => Promise<boolean>): Promise<void> {
-    while (!this.#stopping && (await step()));
+    while (!this.#stopped && (await step()));
   }
 
   /** Checks before every step, because a step may free enough space for the pause to apply again. */
@@ -96,13 +102,10 @@ export class Sweeper {
 
   #sleepUntil(time: number): void {
     this.#wakeAt = time;
-    clearTimeout(this.#timer);
     const { now, settings } = this.#deps;
     const pause = Math.min(Math.max(time - now(), minIntervalMilliseconds), settings().sweepInterval);
-    this.#timer = setTimeout(() => {
-      this.#sweeping ??= this.#tick();
-    }, pause);
-    this.#timer.unref();
+    this.#sweepAt = performance.now() + pause;
+    this.#loop?.wake();
   }
 
   async #tick(): Promise<void> {
@@ -120,8 +123,7 @@ export class Sweeper {
       log.warn({ err: error }, "the task sweep failed and will be retried");
     }
     this.#lastSweep = now();
-    this.#sweeping = null;
-    if (!this.#stopped) this.#sleepUntil(Math.min(next, this.#wakeAt));
+    this.#sleepUntil(Math.min(next, this.#wakeAt));
   }
 
   /**
