@@ -145,6 +145,8 @@ export interface Adaptation {
   readonly before: string;
   readonly after: string;
   readonly reason: string;
+  /** Whether the change responds to a problem. Otherwise, it relaxes the option of a calm node. */
+  readonly isUnstable: boolean;
 }
 
 /** Each round changes a value by this factor. */
@@ -157,15 +159,16 @@ export function planAdaptations(
   { state, reason }: Stability,
 ): Adaptation[] {
   if (state === "unknown") return [];
+  const isUnstable = state === "unstable";
   return adaptableNames.flatMap((name) => {
     const { whenUnstable } = adaptableOptions[name];
     const bounds = adaptationBounds(config, name);
     const before = adapted.get(name) ?? readOption(config, name);
-    const shorter = (whenUnstable === "shorter") === (state === "unstable");
+    const shorter = (whenUnstable === "shorter") === isUnstable;
     const now = parseDuration(before);
     const after = formatWithinBounds(shorter ? now / stepFactor : now * stepFactor, bounds);
     // Compare parsed values, because 60s and 1m are the same duration.
-    return parseDuration(after) === now ? [] : [{ name, before, after, reason }];
+    return parseDuration(after) === now ? [] : [{ name, before, after, reason, isUnstable }];
   });
 }
 

@@ -91,10 +91,11 @@ export class Reporter {
     this.#metrics.retries.inc({ operation, outcome });
   };
 
-  adapted({ name: option, before, after, reason }: Adaptation): void {
+  /** Routine tuning writes no event, because it would crowd out the events that an operator looks for. */
+  adapted({ name: option, before, after, reason, isUnstable }: Adaptation): void {
     this.#context.log.info({ option, before, after, reason }, "config adapted");
     this.#metrics.adaptations.inc({ option });
-    this.#emit({ type: "config-adapted", option, before, after, reason });
+    if (isUnstable) this.#emit({ type: "config-adapted", option, before, after, reason });
   }
 
   switched(enabled: boolean): void {

@@ -142,7 +142,8 @@ const performanceTracking = section(
 const configAdaptation = section(
   {
     title: "Config adaptation",
-    description: "Tunes options automatically, within their allowed ranges.",
+    description:
+      "Tunes options automatically, within their allowed ranges. Only a change in response to a problem writes a cluster event.",
   },
   {
     enabled: enabled("config adaptation", "none"),
