@@ -4,13 +4,16 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { startClockedNode } from "../../../../test/artifacts/clocked-node.ts";
-import { type Client, type Descriptor, digestOf, indexType } from "../../../../test/artifacts/support.ts";
+import { Client, type Descriptor, digestOf, indexType } from "../../../../test/artifacts/support.ts";
+import { startTestNode, temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 
 const name = "up.test/app";
 
-/** Starts a cache of a registry that requires a token, and that denies the requests that match `failing`. */
-async function startCache(t: TestContext, tag_ttl: string) {
+/** Starts a registry that requires a token, and that denies the requests that match `failing`. */
+async function startUpstream(t: TestContext) {
   const origin = (await startClockedNode(t)).client;
   const upstream = { failing: /^$/, status: 403, requests: [] as string[] };
   const server = createServer(({ method = "", url: path = "", headers }, response) => {
@@ -32,6 +35,11 @@ async function startCache(t: TestContext, tag_ttl: string) {
     server.close().closeAllConnections();
   });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { origin, upstream, url };
+}
+
+async function startCache(t: TestContext, tag_ttl: string) {
+  const { origin, upstream, url } = await startUpstream(t);
   const { client } = await startClockedNode(t, { upstreams: [{ registry: "up.test", url, tag_ttl }] });
   return { origin, upstream, client };
 }
@@ -75,6 +83,29 @@ test("concurrent pulls share a token, and a missing tag is requested once", asyn
   for (const tag of ["missing", "missing"]) await client.expect(404, "GET", `/v2/${name}/manifests/${tag}`);
   const count = (part: string) => upstream.requests.filter((request) => request.includes(part)).length;
   assert.deepEqual([count("/token"), count("/missing")], [1, 1]);
+});
+
+test("a reload keeps the upstream's token, unless its options have changed", async (t) => {
+  const { origin, upstream, url } = await startUpstream(t);
+  await origin.pushImage("app", "v1");
+  const dataDirectory = await temporaryDirectory(t);
+  const configFile = join(dataDirectory, "node.yaml");
+  const artifacts = { upstreams: [{ registry: "up.test", url, tag_ttl: "0s" }] };
+  const config = { system: "maif", node: { id: "node-1" }, storage: { data_dir: dataDirectory }, artifacts };
+  const node = await startTestNode(t, config, { dataDirectory, configFile });
+  const client = new Client({ url: node.url, metricsUrl: `http://127.0.0.1:${node.metricsPort}` });
+  await client.pull(name, "v1");
+  const tokens = [];
+  for (const change of [
+    { fault_tolerance: { max_retries: 6 } },
+    { artifacts: { upstreams: [{ registry: "up.test", url, tag_ttl: "0s", repositories: ["app"] }] } },
+  ]) {
+    await writeFile(configFile, JSON.stringify({ ...config, ...change }));
+    assert.equal((await node.config.reload()).outcome, "applied");
+    await client.pull(name, "v1");
+    tokens.push(upstream.requests.filter((request) => request.includes("/token")).length);
+  }
+  assert.deepEqual(tokens, [1, 2]);
 });
 
 test("a local image is not served under the name of another registry", async (t) => {

@@ -82,10 +82,11 @@ export class Mirror {
     }
     // A standby region could not store anything.
     if (config().multiRegion?.mode === "standby" && outOfStep()) return undefined;
+    const { network } = config();
     let client = this.#clients.get(options.registry);
-    if (client?.options !== options) {
+    if (client?.hasSettings(options, network) !== true) {
       client?.close();
-      client = new UpstreamClient(options, config().network);
+      client = new UpstreamClient(options, network);
       this.#clients.set(options.registry, client);
     }
     return { name, remote, client };

@@ -1,5 +1,6 @@
 /** Reads from an upstream registry. Its credential goes only to that registry, and to the token service that it names. */
 import { getCACertificates } from "node:tls";
+import { isDeepStrictEqual } from "node:util";
 import { getUpstreamUrl, type UpstreamOptions } from "@quorumkit/schema/internal/workloads/artifacts/upstreams.ts";
 import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -28,6 +29,7 @@ const loginMilliseconds = 25_000;
 
 export class UpstreamClient {
   readonly options: UpstreamOptions;
+  readonly #network: NetworkSettings;
   readonly #url: string;
   readonly #agent: Agent;
   /** The `Authorization` header for each repository. */
@@ -38,6 +40,7 @@ export class UpstreamClient {
   constructor(options: UpstreamOptions, network: NetworkSettings) {
     const { caCertificate } = options;
     this.options = options;
+    this.#network = network;
     this.#url = getUpstreamUrl(options);
     this.#agent = createAgent(network, {
       tls: caCertificate === undefined ? {} : { ca: [...getCACertificates(), caCertificate] },
@@ -48,6 +51,11 @@ export class UpstreamClient {
       connections: null,
       allowH2: false,
     });
+  }
+
+  /** Compares by value, because every config reload creates new objects. */
+  hasSettings(options: UpstreamOptions, network: NetworkSettings): boolean {
+    return isDeepStrictEqual(this.options, options) && isDeepStrictEqual(this.#network, network);
   }
 
   /**
