@@ -139,7 +139,10 @@ function identify(scope: Scope, body: Buffer): string {
  * @param collection undefined if the default collection does not exist yet
  * @throws ApiProblem if the search is impossible
  */
-function chooseMode({ mode: requested, text, vector }: SearchRequest, collection: Collection | undefined): SearchMode {
+function chooseMode(
+  { mode: requested, text, vector, describeMismatch }: SearchRequest,
+  collection: Collection | undefined,
+): SearchMode {
   const canEmbed = collection !== undefined && collection.embeddingModel !== null;
   const mode = requested ?? (vector === null ? (canEmbed ? "vector" : "keyword") : text === null ? "vector" : "hybrid");
   if (mode !== "vector" && text === null) throw invalidBody("query", `is required for mode ${mode}`);
@@ -150,7 +153,7 @@ function chooseMode({ mode: requested, text, vector }: SearchRequest, collection
       `is required for mode ${mode}, because collection ${collection.name} has no embedding model`,
     );
   }
-  const fault = vector === null ? undefined : checkVector(vector, collection);
+  const fault = vector === null ? undefined : checkVector(vector, collection, describeMismatch);
   if (fault !== undefined) throw invalidBody("vector", fault);
   return mode;
 }

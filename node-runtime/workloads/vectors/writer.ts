@@ -9,7 +9,7 @@ import type { Collections, StoredCollection } from "./collections.ts";
 import type { VectorContext } from "./context.ts";
 import type { Change, Commit, DocumentStore } from "./document-store.ts";
 import { describeError, type DocumentInput, type ParsedWrite, rejectDocuments } from "./input/documents.ts";
-import { checkVector } from "./input/vector.ts";
+import { checkVector, type DescribeMismatch } from "./input/vector.ts";
 import { encodeDocument, readContent } from "./layout.ts";
 import { reviseProblem } from "./problems.ts";
 import { hasFilter, mayWrite, outsideFilter, type Scope } from "./scope.ts";
@@ -25,6 +25,7 @@ export interface WriteOptions {
   readonly partial: boolean;
   readonly quota: Quota | undefined;
   readonly signal: AbortSignal;
+  readonly describeMismatch?: DescribeMismatch;
 }
 
 const foreignId = "belongs to a document that this API key may not change";
@@ -99,10 +100,11 @@ export class Writer {
   }
 
   /** Adds the checks that depend on the collection and the API key. */
-  async #check(scope: Scope, collection: Collection, request: ParsedWrite, { partial }: WriteOptions): Promise<Batch> {
+  async #check(scope: Scope, collection: Collection, request: ParsedWrite, options: WriteOptions): Promise<Batch> {
+    const { partial, describeMismatch } = options;
     const batch = new Batch(request);
     for (const document of request.documents) {
-      const message = document.vector === null ? undefined : checkVector(document.vector, collection);
+      const message = document.vector === null ? undefined : checkVector(document.vector, collection, describeMismatch);
       if (message !== undefined) batch.reject(document, "vector", message);
     }
     const invalid = batch.errors.length;

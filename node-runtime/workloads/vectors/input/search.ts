@@ -5,7 +5,7 @@ import type { ConsistencyLevel } from "../read-barrier.ts";
 import type { DocumentView } from "../types.ts";
 import * as fields from "./fields.ts";
 import { parseFilter } from "./filter.ts";
-import { parseVector } from "./vector.ts";
+import { type DescribeMismatch, parseVector } from "./vector.ts";
 
 const common = {
   collection: fields.collectionField,
@@ -42,7 +42,7 @@ export const searchBodies = {
   payload: z.strictObject({ vector: fields.vectorField, ...common }),
 };
 
-export type SearchRequest = Readonly<ReturnType<typeof parseSearch>>;
+export type SearchRequest = Readonly<ReturnType<typeof parseSearch> & { describeMismatch?: DescribeMismatch }>;
 
 /**
  * @param consistency the level in the query string

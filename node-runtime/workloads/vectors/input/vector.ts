@@ -26,9 +26,20 @@ export function parseVector(value: unknown): Float32Array | FieldFault {
   return vector;
 }
 
+/** Words the error for a vector with the wrong number of dimensions. */
+export type DescribeMismatch = (actual: number, collection: Collection) => string;
+
+const describeNativeMismatch: DescribeMismatch = (actual, { name, dimension }) =>
+  `has ${actual} dimensions, but collection ${name} has ${dimension}`;
+
 /** Returns why a vector does not suit the collection, or undefined if it does. */
-export function checkVector(vector: Float32Array, { name, dimension, distance }: Collection): string | undefined {
-  if (vector.length !== dimension) return `has ${vector.length} dimensions, but collection ${name} has ${dimension}`;
+export function checkVector(
+  vector: Float32Array,
+  collection: Collection,
+  describeMismatch = describeNativeMismatch,
+): string | undefined {
+  const { dimension, distance } = collection;
+  if (vector.length !== dimension) return describeMismatch(vector.length, collection);
   let squares = 0;
   for (let at = 0; at < vector.length; at += 1) squares += (vector[at] as number) * (vector[at] as number);
   const norm = Math.sqrt(squares);

@@ -4,6 +4,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { reportError } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
+import type { DescribeMismatch } from "../input/vector.ts";
 
 const prefixes: Partial<Record<number, string>> = {
   400: "Wrong input: ",
@@ -16,6 +17,9 @@ export function pointNotFound([id]: readonly string[]): ApiProblem {
   return new ApiProblem("not-found", `No point with id ${id} found`);
 }
 
+export const describeMismatch: DescribeMismatch = (actual, { dimension }) =>
+  `Vector dimension error: expected dim: ${dimension}, got ${actual}`;
+
 export function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const problem = reportError(error, request);
   const { statusCode, headers } = problem;
@@ -27,8 +31,5 @@ export function sendError(error: unknown, request: FastifyRequest, reply: Fastif
 function describe({ code, message }: ApiProblem, name: string | undefined): string {
   if (name !== undefined && code === "collection-not-found") return `Collection \`${name}\` doesn't exist!`;
   if (name !== undefined && code === "collection-exists") return `Collection \`${name}\` already exists!`;
-  return message.replaceAll(
-    /has (\d+) dimensions, but collection \S+ has (\d+)/g,
-    "Vector dimension error: expected dim: $2, got $1",
-  );
+  return message;
 }

@@ -8,6 +8,7 @@ import { collectionNotFound, invalidBody } from "../problems.ts";
 import { DocumentList } from "../render.ts";
 import type { VectorRouteDeps } from "../routes/common.ts";
 import type { Collection, Filter } from "../types.ts";
+import { describeMismatch } from "./errors.ts";
 import { requireVectorName } from "./input.ts";
 import { diversify } from "./mmr.ts";
 import { PointReader, type ReadRequest } from "./point-reader.ts";
@@ -95,7 +96,7 @@ async function search(
   const { collection, results } = await searcher.search(
     scope,
     name,
-    { ...fixed, ...options, vector, consistency: level },
+    { ...fixed, ...options, vector, consistency: level, describeMismatch },
     identity,
   );
   if (collection === undefined) throw collectionNotFound(name);

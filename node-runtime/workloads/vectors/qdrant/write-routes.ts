@@ -8,7 +8,7 @@ import { compressContent, readContent } from "../layout.ts";
 import { invalidBody } from "../problems.ts";
 import type { VectorRouteDeps } from "../routes/common.ts";
 import { WriteBodies } from "../routes/write-bodies.ts";
-import { pointNotFound } from "./errors.ts";
+import { describeMismatch, pointNotFound } from "./errors.ts";
 import { parseFilter } from "./filter.ts";
 import * as http from "./http.ts";
 import { parseIds } from "./ids.ts";
@@ -90,7 +90,7 @@ export function writeRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
         scope,
         name,
         { ...parsed, documents },
-        { partial: false, quota, signal: createClientSignal(reply) },
+        { partial: false, describeMismatch, quota, signal: createClientSignal(reply) },
       );
       return http.sendResult(reply, completed);
     },

@@ -196,6 +196,7 @@ async function testErrors(client: VectorClient): Promise<void> {
     [upsert({ vector: { dense: vector } }), /Not existing vector name error: dense/],
     [upsert({ payload: { id: 2 ** 60 } }), /payload\.id: is outside the range of exact integers/],
     [["PUT", path, { points: [{ id: 4, vector }], update_mode: "insert_only" }], /conditional upserts/],
+    [query({ query: [1] }), /Vector dimension error: expected dim: 2, got 1/],
     [query({ query: sparse }), /sparse vectors/],
     [query({ query: { recommend: { positive: [1] } } }), /recommend queries/],
     [query({ prefetch: [{ query: vector }] }), /prefetch/],
