@@ -1,9 +1,7 @@
 /** Locates the programs that a node starts, and the launcher that makes them exit with the node. */
 import { execFile } from "node:child_process";
-import { constants } from "node:fs";
-import { access } from "node:fs/promises";
-import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
+import { findOnPath, isExecutable } from "@quorumkit/schema/internal/kit/find-on-path.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -21,29 +19,13 @@ interface ProgramSearch {
  * Locates a program through the config, then the environment, then the PATH.
  * @throws the error from `createError`
  */
-export async function locateProgram(name: string, search: ProgramSearch): Promise<string> {
+export function locateProgram(name: string, search: ProgramSearch): string {
   const { configured, option, variable, environment, createError } = search;
   const fromEnvironment = environment[variable] === "" ? undefined : environment[variable];
-  const path = configured ?? fromEnvironment ?? (await findOnPath(name, environment));
+  const path = configured ?? fromEnvironment ?? findOnPath(name, environment["PATH"] ?? "");
   if (path === undefined) throw createError(`${name} was not found on the PATH`);
-  if (await isExecutable(path)) return path;
+  if (isExecutable(path)) return path;
   throw createError(`${configured === undefined ? variable : option}: ${path} is not an executable file`);
-}
-
-/** Returns the program's path, or undefined if it is not on the environment's PATH. */
-export async function findOnPath(name: string, environment: Environment): Promise<string | undefined> {
-  for (const directory of (environment["PATH"] ?? "").split(delimiter)) {
-    const path = join(directory, name);
-    if (directory !== "" && (await isExecutable(path))) return path;
-  }
-  return undefined;
-}
-
-export function isExecutable(path: string): Promise<boolean> {
-  return access(path, constants.X_OK).then(
-    () => true,
-    () => false,
-  );
 }
 
 /**
@@ -51,7 +33,7 @@ export function isExecutable(path: string): Promise<boolean> {
  * if that is unavailable.
  */
 export async function getLauncherPrefix(program: string, environment: Environment): Promise<readonly string[]> {
-  const setpriv = process.platform === "linux" ? await findOnPath("setpriv", environment) : undefined;
+  const setpriv = process.platform === "linux" ? findOnPath("setpriv", environment["PATH"] ?? "") : undefined;
   if (setpriv === undefined) return [];
   const flags = ["--pdeathsig", "TERM"];
   // BusyBox's `setpriv` lacks this option.

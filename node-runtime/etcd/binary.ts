@@ -20,7 +20,7 @@ const installHint = `Install etcd ${supportedVersion}, then put it on the PATH o
  * @throws EtcdError etcd-missing, etcd-wrong-version
  */
 export async function locateEtcd(configured?: string, environment: Environment = process.env): Promise<EtcdBinary> {
-  const path = await locateProgram("etcd", {
+  const path = locateProgram("etcd", {
     configured,
     option: "consensus.binary",
     variable: "QUORUMKIT_ETCD",

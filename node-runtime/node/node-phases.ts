@@ -209,7 +209,7 @@ function workloadPhase(node: NodeComponents): StartPhase {
     stopLimitMilliseconds: 30_000,
     start: async () => {
       const { workload, engine } = slot;
-      await engine?.start();
+      engine?.start();
       await retryTransient(node, () => workload.start());
     },
     stop: () => slot.workload.stop().finally(() => slot.engine?.stop()),

@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { enginePrograms, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
+import { isExecutable } from "@quorumkit/schema/internal/kit/find-on-path.ts";
 import { tryReadText } from "../common/files.ts";
-import { isExecutable } from "../common/programs.ts";
 
 /** Sets each unset variable, such as QUORUMKIT_ETCD, to the path that the provider recorded beside the config file. */
 export async function useDeployedPrograms(
@@ -20,6 +20,6 @@ export async function useDeployedPrograms(
   const recorded = parseJson((await tryReadText(file)) ?? "");
   for (const variable of ["QUORUMKIT_ETCD", ...enginePrograms.map(engineVariable)]) {
     const path = isMap(recorded) ? recorded[variable] : undefined;
-    if (typeof path === "string" && (await isExecutable(path))) environment[variable] ||= path;
+    if (typeof path === "string" && isExecutable(path)) environment[variable] ||= path;
   }
 }

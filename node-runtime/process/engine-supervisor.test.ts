@@ -33,13 +33,12 @@ test("an engine is found, started and probed from its declaration alone", async 
   };
   const { log, records } = recordingLog();
   const options = { engine, config: () => testConfig(directory), log };
-  await assert.rejects(
-    new EngineSupervisor({ ...options, environment: {} }).start(),
-    /echod was not found on the PATH\. Install echod, and set echo\.server\.binary or QUORUMKIT_ECHO/,
-  );
+  assert.throws(() => {
+    new EngineSupervisor({ ...options, environment: {} }).start();
+  }, /echod was not found on the PATH\. Install echod, and set echo\.server\.binary or QUORUMKIT_ECHO/);
   const supervisor = new EngineSupervisor({ ...options, environment: { QUORUMKIT_ECHO: process.execPath } });
   t.after(() => supervisor.stop());
-  await supervisor.start();
+  supervisor.start();
   await supervisor.whenServing(t.signal);
   await supervisor.stop();
   assert.match(await readFile(`${directory}/replies/cwd`, "utf8"), /\/echo-server$/);

@@ -95,9 +95,9 @@ export class EngineSupervisor extends ProcessSupervisor {
    * Does not wait until the engine is ready. Idempotent.
    * @throws if the binary is missing
    */
-  async start(): Promise<void> {
+  start(): void {
     const { engine, config, environment } = this.#options;
-    await locateEngine(engine, engine.settings(config()).binary, environment);
+    locateEngine(engine, engine.settings(config()).binary, environment);
     this.supervise();
   }
 
@@ -108,7 +108,7 @@ export class EngineSupervisor extends ProcessSupervisor {
     await this.#stopOrphans();
     const config = this.#options.config();
     const { binary: configured, port, startTimeout } = engine.settings(config);
-    const binary = await realpath(await locateEngine(engine, configured, environment));
+    const binary = await realpath(locateEngine(engine, configured, environment));
     const dataDirectory = config.storage.dataDir;
     for (const volume of engine.volumes)
       await mkdir(volumePath(volume, dataDirectory), { recursive: true, mode: 0o750 });
@@ -191,11 +191,7 @@ export class EngineSupervisor extends ProcessSupervisor {
 }
 
 /** Finds the executable: the configured one, else the one in the engine's variable, else the one on the PATH. */
-export function locateEngine(
-  engine: EngineProgram,
-  configured: string | undefined,
-  environment: Environment,
-): Promise<string> {
+export function locateEngine(engine: EngineProgram, configured: string | undefined, environment: Environment): string {
   const { settings, url } = engine.options;
   const variable = engineVariable(engine);
   const fix =

@@ -167,7 +167,7 @@ test("restarts a killed managed Ollama automatically, with its models", async (t
       const { phase, pid } = server.state;
       return Promise.resolve(phase === "running" ? pid : undefined);
     });
-  await server.start();
+  server.start();
   const pid = await running();
   await provideTinyModel(url, "tiny");
   const { digest } = (await fetchTag(url, "tiny:latest")) ?? {};
@@ -198,7 +198,7 @@ test("the next node process stops a managed Ollama that outlived its node", asyn
   const { log, records } = recordingLog();
   const server = new EngineSupervisor({ engine: ollama, config: () => config, environment: process.env, log });
   t.after(() => server.stop());
-  await server.start();
+  server.start();
   await until("it runs", timeout, () => Promise.resolve(server.state.phase === "running" ? true : undefined));
   assert.notEqual(server.state.pid, pid);
   assert.deepEqual(await listGroupProcesses([pid]), []);

@@ -1,8 +1,8 @@
 /** What a region with `platform: eks` needs from the account and from the host that runs Pulumi. */
 import { type ClusterSpec, coresOf, parseSize, type Problem, type Region } from "@quorumkit/schema";
+import { findOnPath } from "@quorumkit/schema/internal/kit/find-on-path.ts";
 import { getAwsCliInstallCommand } from "../../plan/regions/clouds.ts";
 import { getRegionParts } from "../../plan/regions/parts.ts";
-import { findOnPath } from "../../resources/find-on-path.ts";
 import { createProblem, getRegionPath } from "../args.ts";
 import type { Quantities } from "../costs.ts";
 import { checkEks } from "../eks/preflight.ts";

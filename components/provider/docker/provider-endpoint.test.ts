@@ -46,7 +46,7 @@ test("warns if the engine is too new for a locally built provider", async () => 
   const warn = (oldest: string, path = folder.path) =>
     findOutdatedPlugin({ getMinApiVersion: () => Promise.resolve(oldest) }, dockerHost, { PATH: `/nowhere:${path}` });
   assert.equal(await warn("1.44"), undefined);
-  await writeFile(join(folder.path, "pulumi-resource-docker"), "");
+  await writeFile(join(folder.path, "pulumi-resource-docker"), "", { mode: 0o755 });
   assert.match((await warn("1.44")) ?? "", /^Docker Engine requires API version 1\.44 or later, but \S+ uses 1\.41/);
   assert.equal(await warn("1.24"), undefined);
 });

@@ -3,7 +3,7 @@
  * queries. A context, even one from the environment, overrides the provider's host, and no argument disables that.
  */
 import { realpathSync } from "node:fs";
-import { findOnPath } from "../../resources/find-on-path.ts";
+import { findOnPath } from "@quorumkit/schema/internal/kit/find-on-path.ts";
 import type { DockerHostInputs } from "../../resources/host/inputs/docker.ts";
 import type { Engine } from "./engine.ts";
 

@@ -6,8 +6,8 @@ import { dirname, join, relative } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
 import { version } from "@quorumkit/schema/internal/version.ts";
+import { findOnPath } from "@quorumkit/schema/internal/kit/find-on-path.ts";
 import { findProject, type Project } from "../../plan/stack-file/project.ts";
-import { findOnPath } from "../find-on-path.ts";
 
 // Pulumi searches its plugin directory for providers, and this one is not published. A small shell script is therefore
 // installed there, which starts the provider of the package that installed it.

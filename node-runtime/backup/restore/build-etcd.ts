@@ -9,9 +9,9 @@ import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { quotaOf } from "@quorumkit/schema";
+import { findOnPath, isExecutable } from "@quorumkit/schema/internal/kit/find-on-path.ts";
 import { restoredPrefix, writeFormation } from "../../cluster/formation/records.ts";
 import { ownPeerUrl } from "../../cluster/formation/view.ts";
-import { findOnPath, isExecutable } from "../../common/programs.ts";
 import { locateEtcd } from "../../etcd/binary.ts";
 import type { PutOperation, Store } from "../../store/store.ts";
 import { countGrowth } from "../../common/progress.ts";
@@ -27,10 +27,10 @@ const outputBytes = 16 * 1024 * 1024;
  * @param etcd path of the etcd binary
  * @throws BackupError restore-failed if it is not found
  */
-async function locateEtcdutl(etcd: string): Promise<string> {
+function locateEtcdutl(etcd: string): string {
   const sibling = join(dirname(etcd), "etcdutl");
-  if (await isExecutable(sibling)) return sibling;
-  const onPath = await findOnPath("etcdutl", process.env);
+  if (isExecutable(sibling)) return sibling;
+  const onPath = findOnPath("etcdutl");
   if (onPath !== undefined) return onPath;
   throw new BackupError(
     "restore-failed",
@@ -129,7 +129,7 @@ interface SnapshotBootstrap extends BuildTarget {
 export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise<void> {
   const { config, directory, walDirectory, snapshot, raiseRevision, fill, signal } = request;
   const binary = await locateEtcd(config.consensus.binary);
-  const etcdutl = await locateEtcdutl(binary.path);
+  const etcdutl = locateEtcdutl(binary.path);
   const work = join(directory, "founding");
   const [filledDirectory, filledSnapshot] = [join(work, "filled"), join(work, "filled.db")];
   await mkdir(filledDirectory, { recursive: true, mode: 0o700 });

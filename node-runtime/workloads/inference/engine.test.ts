@@ -72,7 +72,7 @@ test("runs with the configured variables and without the rest of the node's envi
     port,
     directory,
   } = await prepare(t, { variables: { OLLAMA_NUM_PARALLEL: "3" } });
-  await modelServer.start();
+  modelServer.start();
   await waitForPhase("running");
   const response = await fetch(`http://127.0.0.1:${port}/environment`);
   const environment = (await response.json()) as Record<string, string>;
@@ -98,7 +98,7 @@ test("runs with the configured variables and without the rest of the node's envi
 
 test("restarts a killed server and kills its model processes", async (t) => {
   const { modelServer, become: waitForPhase, port } = await prepare(t);
-  await modelServer.start();
+  modelServer.start();
   const { pid } = await waitForPhase("running");
   assert.ok(pid !== undefined);
   const model = Number(await (await fetch(`http://127.0.0.1:${port}/load`)).text());
@@ -116,7 +116,7 @@ test("restarts a killed server and kills its model processes", async (t) => {
 
 test("restarts a crashing server repeatedly and reports its last output", async (t) => {
   const { modelServer, become: waitForPhase, records } = await prepare(t, { variables: { OLLAMA_TEST: "crash" } });
-  await modelServer.start();
+  modelServer.start();
   assert.equal((await waitForPhase("backing-off")).reason?.message, "it exited with code 3: Error: it is broken");
   await waitForPhase("backing-off");
   assert.ok(records.some(({ msg }) => msg === "model server: Error: it is broken"));
@@ -127,7 +127,7 @@ test("kills a server that does not respond in time", async (t) => {
     variables: { OLLAMA_TEST: "silent" },
     startTimeout: "1s",
   });
-  await modelServer.start();
+  modelServer.start();
   await waitForPhase("starting");
   const { pid } = await waitForPhase("starting");
   assert.ok(pid !== undefined);
@@ -138,7 +138,7 @@ test("kills a server that does not respond in time", async (t) => {
 
 test("kills a server that ignores SIGTERM", async (t) => {
   const { modelServer, become: waitForPhase, records } = await prepare(t, { variables: { OLLAMA_TEST: "stubborn" } });
-  await modelServer.start();
+  modelServer.start();
   const { pid } = await waitForPhase("running");
   await modelServer.stop();
   assert.equal(await identifyProcess(pid ?? 0), undefined);
@@ -147,18 +147,18 @@ test("kills a server that ignores SIGTERM", async (t) => {
 
 test("reports a port in use with the option that sets it", async (t) => {
   const first = await prepare(t);
-  await first.modelServer.start();
+  first.modelServer.start();
   await first.become("running");
   const second = await prepare(t, { port: first.port });
-  await second.modelServer.start();
+  second.modelServer.start();
   const { reason } = await second.become("backing-off");
   assert.match(reason?.message ?? "", new RegExp(`port ${first.port} is in use; .*inference.model_server.port`));
 });
 
 test("a second start spawns nothing, and concurrent restarts replace the process once", async (t) => {
   const { modelServer, become: waitForPhase } = await prepare(t);
-  await modelServer.start();
-  await modelServer.start();
+  modelServer.start();
+  modelServer.start();
   const { pid } = await waitForPhase("running");
   await Promise.all([modelServer.restart("it hangs"), modelServer.restart("it still hangs")]);
   assert.equal(await identifyProcess(pid ?? 0), undefined);
@@ -167,10 +167,9 @@ test("a second start spawns nothing, and concurrent restarts replace the process
 
 test("fails to start without the binary and names the fix", async (t) => {
   const { modelServer } = await prepare(t, { binary: "/nowhere/ollama" });
-  await assert.rejects(
-    modelServer.start(),
-    /inference\.model_server\.binary: \/nowhere\/ollama is not an executable file.*QUORUMKIT_OLLAMA.*inference\.model_server\.managed: false/,
-  );
+  assert.throws(() => {
+    modelServer.start();
+  }, /inference\.model_server\.binary: \/nowhere\/ollama is not an executable file.*QUORUMKIT_OLLAMA.*inference\.model_server\.managed: false/);
 });
 
 test("does not signal a process that reuses a recorded PID", async (t) => {
@@ -178,7 +177,7 @@ test("does not signal a process that reuses a recorded PID", async (t) => {
   const record = { pid: process.ppid, started_at: "long ago", binary: "/x" };
   await mkdir(`${directory}/model-server`);
   await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(record));
-  await modelServer.start();
+  modelServer.start();
   await waitForPhase("running");
   assert.notEqual(await identifyProcess(process.ppid), undefined);
   assert.ok(!records.some(({ msg }) => String(msg).includes("an earlier run")));
@@ -187,14 +186,14 @@ test("does not signal a process that reuses a recorded PID", async (t) => {
 test("stops processes that outlived a killed node before starting a new one", async (t) => {
   // The first supervisor stands in for the killed node, so it must not restart its process.
   const first = await prepare(t, { backoff: { initial: 600_000, max: 600_000 } });
-  await first.modelServer.start();
+  first.modelServer.start();
   const { pid } = await first.become("running");
   assert.ok(pid !== undefined);
   const model = Number(await (await fetch(`http://127.0.0.1:${first.port}/load`)).text());
   // Simulate a killed node: the PID file remains, and another node uses the directory.
   const { directory } = first;
   const second = await prepare(t, { directory, binary: `${directory}/ollama` });
-  await second.modelServer.start();
+  second.modelServer.start();
   await second.become("running");
   // A zombie process has an empty command line.
   for (const ended of [pid, model]) assert.deepEqual((await identifyProcess(ended))?.command ?? [], []);
@@ -226,7 +225,7 @@ for (const [title, runId, survives] of [
     await mkdir(`${directory}/model-server`);
     const record = { pid, started_at: "long ago", run_id: "recorded" };
     await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(record));
-    await modelServer.start();
+    modelServer.start();
     await waitForPhase("running");
     assert.equal((await identifyProcess(worker)) !== undefined, survives);
   });
@@ -245,18 +244,18 @@ test("prefers the config, then QUORUMKIT_OLLAMA, then the PATH", async (t) => {
   );
   const [configured = "", named = "", onPath = ""] = programs;
   const environment = { QUORUMKIT_OLLAMA: named, PATH: `${directory}:${join(directory, "c")}` };
-  assert.equal(await locateEngine(ollama, configured, environment), configured);
-  assert.equal(await locateEngine(ollama, undefined, environment), named);
-  assert.equal(await locateEngine(ollama, undefined, { ...environment, QUORUMKIT_OLLAMA: "" }), onPath);
+  assert.equal(locateEngine(ollama, configured, environment), configured);
+  assert.equal(locateEngine(ollama, undefined, environment), named);
+  assert.equal(locateEngine(ollama, undefined, { ...environment, QUORUMKIT_OLLAMA: "" }), onPath);
 });
 
-test("lists every way to configure the binary if none is found", async () => {
+test("lists every way to configure the binary if none is found", () => {
   const fix =
     /inference\.model_server\.binary or QUORUMKIT_OLLAMA to its path, or put it on the PATH; or set inference\.model_server\.managed: false/;
-  await assert.rejects(locateEngine(ollama, undefined, { PATH: "/nowhere" }), fix);
-  await assert.rejects(locateEngine(ollama, undefined, {}), /ollama was not found on the PATH/);
-  await assert.rejects(
-    locateEngine(ollama, undefined, { QUORUMKIT_OLLAMA: "/nowhere/ollama" }),
+  assert.throws(() => locateEngine(ollama, undefined, { PATH: "/nowhere" }), fix);
+  assert.throws(() => locateEngine(ollama, undefined, {}), /ollama was not found on the PATH/);
+  assert.throws(
+    () => locateEngine(ollama, undefined, { QUORUMKIT_OLLAMA: "/nowhere/ollama" }),
     /^Error: QUORUMKIT_OLLAMA: /,
   );
 });

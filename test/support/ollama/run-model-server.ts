@@ -18,4 +18,4 @@ const server = new EngineSupervisor({
 server.subscribe(({ phase, pid }) => {
   if (phase === "running") process.stdout.write(`${pid}\n`);
 });
-await server.start();
+server.start();

@@ -67,7 +67,7 @@ export async function requirePrograms(config: NodeConfig): Promise<void> {
   const runsEtcd = engineOfNode(config) === "etcd" && consensus.mode === "managed" && node.role === "member";
   try {
     if (runsEtcd) await locateEtcd(consensus.binary);
-    if (managed !== undefined) await locateEngine(managed, managed.settings(config).binary, process.env);
+    if (managed !== undefined) locateEngine(managed, managed.settings(config).binary, process.env);
   } catch (error) {
     throw new ActionError(`${node.id} cannot be started: ${(error as Error).message}`, { cause: error });
   }

@@ -184,7 +184,7 @@ export class LocalInstance {
 
   async #checkVersion(): Promise<number | undefined> {
     const { config, mirror, log } = this.#deps;
-    const executable = await locateEngine(weaviate, config().vectors.weaviate.binary, process.env);
+    const executable = locateEngine(weaviate, config().vectors.weaviate.binary, process.env);
     const minor = await readMinorVersion(executable);
     requireSupported(minor, mirror.format >= latestFormat);
     if (minor === previousMinor) log.warn({ executable }, `this Weaviate is out of support. ${weaviate.installHint}`);
@@ -242,7 +242,7 @@ export class LocalInstance {
       stopMilliseconds: 25_000,
       onCleanExit: () => markCleanShutdown(directory, launchNumber),
     });
-    await supervisor.start();
+    supervisor.start();
     return supervisor;
   }
 
