@@ -3,10 +3,11 @@ import { X509Certificate } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { constants } from "node:fs";
 import { access, mkdir } from "node:fs/promises";
-import { createServer, isIP } from "node:net";
+import { isIP } from "node:net";
 import { dirname } from "node:path";
 import { commonHostOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import { tryToBind } from "@quorumkit/schema/internal/kit/try-to-bind.ts";
 import type { BackoffLimits } from "../process/child-process.ts";
 import { replaceFile } from "../common/files.ts";
 import { type DirectoryLock, lockDirectory } from "../store/embedded/lock.ts";
@@ -166,18 +167,4 @@ function describeBindError(option: string, address: string, port: number, code: 
   if (code === "EADDRNOTAVAIL")
     return `api.host: ${address} is not an address of this host. Set it to one of this host's addresses`;
   return `${option}: etcd cannot listen on ${address} port ${port} (${code})`;
-}
-
-function tryToBind(host: string, port: number): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", (error: NodeJS.ErrnoException) => {
-      resolve(error.code ?? error.message);
-    });
-    server.listen({ host, port, exclusive: true }, () => {
-      server.close(() => {
-        resolve(undefined);
-      });
-    });
-  });
 }

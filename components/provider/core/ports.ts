@@ -1,21 +1,6 @@
 /** Checks whether ports on this host are free. */
-import { createServer } from "node:net";
+import { tryToBind } from "@quorumkit/schema/internal/kit/try-to-bind.ts";
 import type { Endpoint } from "../../plan/endpoints.ts";
-
-/** Returns the error code if the port cannot be bound, otherwise undefined. */
-export function tryToBind(host: string, port: number): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", (error: NodeJS.ErrnoException) => {
-      resolve(error.code ?? error.message);
-    });
-    server.listen({ host, port, exclusive: true }, () => {
-      server.close(() => {
-        resolve(undefined);
-      });
-    });
-  });
-}
 
 /** Lists every port that cannot be bound, with the option that sets it and the fix. */
 export async function findPortProblems(endpoints: readonly Endpoint[]): Promise<string[]> {

@@ -1,7 +1,7 @@
 /** Checks whether a host port can be published for a container. */
 import { readdir, readFile, readlink } from "node:fs/promises";
+import { tryToBind } from "@quorumkit/schema/internal/kit/try-to-bind.ts";
 import type { DockerHostInputs } from "../../resources/host/inputs/docker.ts";
-import { tryToBind } from "../core/ports.ts";
 import { type ExistingContainer, stackLabel } from "./engine.ts";
 
 /** Returns the process that listens on a port, as `nginx (process 812)`, or undefined if it is not visible (another user's). */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { test } from "node:test";
-import { tryToBind } from "./ports.ts";
+import { tryToBind } from "./try-to-bind.ts";
 
 test("returns the error code for a port in use and for an address that the host does not have", async () => {
   const server = createServer().listen(0, "127.0.0.1");
