@@ -45,10 +45,7 @@ export function block(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ["", title, ...lines.map((line) => `  ${line}`)];
 }
 
-/** `1 node`, `3 nodes`. */
-export function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? "" : "s"}`;
-}
+export { count } from "@quorumkit/schema/internal/kit/count.ts";
 
 export type Style = (format: Parameters<typeof styleText>[0], text: string) => string;
 

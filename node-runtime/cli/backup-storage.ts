@@ -1,11 +1,12 @@
 /** Commands that access backup storage without a running node: `backup-data --check`, `backups --identity`. */
 import type { NodeConfig } from "@quorumkit/schema";
+import { count } from "@quorumkit/schema/internal/kit/count.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import { checkLocation } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { listCopies, type RepositorySettings, storageDefaults } from "../backup/repository/location.ts";
 import { loadNodeConfig } from "../cluster/local-node-client.ts";
-import { count, type Output, printResult } from "../common/command-output.ts";
+import { type Output, printResult } from "../common/command-output.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
 import { openFlaggedSource, withCommandErrors } from "./restore.ts";
 

@@ -7,11 +7,12 @@ import {
 } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
+import { count } from "@quorumkit/schema/internal/kit/count.ts";
 import { formatSize } from "../common/format-size.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
 import { loadNodeConfig, readFromNode } from "../cluster/local-node-client.ts";
-import { CommandError, count, formatTable, type Output, printResult } from "../common/command-output.ts";
+import { CommandError, formatTable, type Output, printResult } from "../common/command-output.ts";
 
 export type ListedBackup = z.output<typeof backupResponse>;
 export type BackupList = z.output<typeof backupsResponse>;

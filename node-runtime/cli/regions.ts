@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { overviewSchema } from "@quorumkit/schema/internal/node-api/regions.ts";
 import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { count } from "@quorumkit/schema/internal/kit/count.ts";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
 import { CallError, RegionHttpClient } from "../regions/http-client.ts";
 import {
@@ -15,7 +16,6 @@ import {
 import { runProcedure } from "../regions/remote-regions.ts";
 import {
   CommandError,
-  count,
   exitCode,
   formatTable,
   type Output,

@@ -1,5 +1,6 @@
 /** `restore-data` replaces a stopped node's data with a backup. `drill` tests that a restore would succeed. */
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
+import { count } from "@quorumkit/schema/internal/kit/count.ts";
 import type { RestoreNotice } from "../workloads/module.ts";
 import type { BackupRepository } from "../backup/repository/repository.ts";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
@@ -14,7 +15,7 @@ import { loadConfig } from "../config/load.ts";
 import { describePause } from "../cluster/deletion-pause.ts";
 import { getErrorDetail } from "../cluster/node-api-client.ts";
 import { requestNode } from "../cluster/local-node-client.ts";
-import { CommandError, count, exitCode, type Output, printResult } from "../common/command-output.ts";
+import { CommandError, exitCode, type Output, printResult } from "../common/command-output.ts";
 import { workloadModules } from "../workloads/registry.ts";
 import { useDeployedPrograms } from "../process/deployed-programs.ts";
 import { printProgress } from "../common/progress.ts";

@@ -79,11 +79,6 @@ export function compareNatural(left: string, right: string): number {
   return left.localeCompare(right, "en", { numeric: true });
 }
 
-/** `1 model`, `3 models`. */
-export function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? "" : "s"}`;
-}
-
 export const exitCode = {
   ok: 0,
   /** For example: a port is in use, a node does not respond, or a change was rejected. */

@@ -1,6 +1,7 @@
 /** `recover`: diagnoses the cluster, prints the planned actions, and runs them with --act. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { DiagnosisResult } from "@quorumkit/schema/internal/recovery.ts";
+import { count } from "@quorumkit/schema/internal/kit/count.ts";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { listUnchecked } from "../../fault-tolerance/reconciler/diagnosis/unchecked.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
@@ -9,14 +10,7 @@ import {
   type StepOutcome,
   type RecoveryResult,
 } from "../../fault-tolerance/reconciler/recovery-session.ts";
-import {
-  CommandError,
-  count,
-  exitCode,
-  type Output,
-  getStdoutStyle,
-  printResult,
-} from "../../common/command-output.ts";
+import { CommandError, exitCode, type Output, getStdoutStyle, printResult } from "../../common/command-output.ts";
 import { type CommonOptions, openLocalNode } from "./context.ts";
 
 export interface RecoverOptions extends CommonOptions {

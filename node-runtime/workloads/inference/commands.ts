@@ -1,12 +1,12 @@
 /** `backends`, `models`, `drain` and `undrain`: manage the cluster's model servers through the running node. */
 import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
 import * as z from "zod";
+import { count } from "@quorumkit/schema/internal/kit/count.ts";
 import { formatSize } from "../../common/format-size.ts";
 import { loadNodeConfig, type NodeRequest, requestNode } from "../../cluster/local-node-client.ts";
 import {
   type Cell,
   CommandError,
-  count,
   exitCode,
   formatTable,
   type Output,
