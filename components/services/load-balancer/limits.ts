@@ -1,6 +1,7 @@
 /** Rate and connection limits per client address and per credential (which is never logged), and the search cache. */
 import { getRouteClasses } from "@quorumkit/schema/internal/routes.ts";
 import type { ClusterSpec } from "@quorumkit/schema";
+import { keyHeaders } from "@quorumkit/schema/internal/key-headers.ts";
 import { listLongLivedPools } from "./pools.ts";
 import { block, bytes, headerVariable, quotePath, seconds } from "./syntax.ts";
 
@@ -77,10 +78,9 @@ export function limitLines(
 /** One name for each hex digit of the hash. */
 const hashDigits = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
-/** Returns the nginx variables of the credential headers. The nodes read the same headers. */
+/** Returns the nginx variables of the credential headers. */
 function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
-  const named = security.auth.providers.flatMap((provider) => (provider.type === "api_key" ? [provider.header] : []));
-  const names = ["authorization", "x-api-key", ...named, "api-key"];
+  const names = ["authorization", ...keyHeaders(security)];
   return [...new Set(names.map(headerVariable))];
 }
 

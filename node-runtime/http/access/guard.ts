@@ -3,6 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { isConfined } from "@quorumkit/schema/internal/workloads/limits.ts";
 import type { FastifyRequest } from "fastify";
 import type { Logger } from "pino";
+import { keyHeaders } from "@quorumkit/schema/internal/key-headers.ts";
 import type { Credentials } from "../../config/credentials.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { createNetworkCheck, isLoopbackAddress, isLoopbackHost, type NetworkCheck } from "../../common/networks.ts";
@@ -10,7 +11,7 @@ import { type HostAllowlist, createHostAllowlist } from "../../common/host-allow
 import { boundToLoopback } from "../listeners.ts";
 import { ApiProblem } from "../problem.ts";
 import { BucketTable, toRateLimitKey, tooManyRequests } from "./rate-limits.ts";
-import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
+import { readCredential, type Principal, Keyring } from "./keyring.ts";
 import { anyPermission, grants, getRequiredPermission, type Access } from "./permissions.ts";
 import { authenticateSigV4, hasSigV4, SignatureProblem } from "./sigv4.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";

@@ -126,14 +126,6 @@ function toPrincipal(key: ApiKey, now: number): Principal {
   };
 }
 
-/** Returns the lowercase names of the headers that may carry an API key. */
-export function keyHeaders({ auth }: NodeConfig["security"]): readonly string[] {
-  const named = auth.providers.flatMap((provider) =>
-    provider.type === "api_key" ? [provider.header.toLowerCase()] : [],
-  );
-  return [...new Set(["x-api-key", ...named, "api-key"])];
-}
-
 /** Only a bearer credential can be a token from another issuer. */
 interface PresentedCredential {
   text: string;
