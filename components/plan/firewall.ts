@@ -1,5 +1,6 @@
 /** The nftables names and syntax that the target `hosts` shares with the provider. Pure. */
 import { isIP } from "node:net";
+import { getServiceName } from "./service-name.ts";
 
 export const rulesFile = "rules.nft";
 
@@ -9,7 +10,7 @@ export function getTable(cluster: string): string {
 
 /** The unit that fills the chain `peers`. */
 export function getPeersUnit(cluster: string): string {
-  return `${cluster}.firewall-peers`;
+  return getServiceName({ name: cluster }, "firewall-peers");
 }
 
 export function acceptFrom(source: string): string {

@@ -7,6 +7,7 @@ import { balancerSubject, clientNames, loopbackNames } from "../../plan/credenti
 import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { getRestoreSource } from "../../plan/restore.ts";
+import { getServiceName } from "../../plan/service-name.ts";
 import { balancerName } from "../../plan/service.ts";
 import { revisionSetting, unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configArgs, createToken, issueCertificates, joinMembers, override } from "../../resources/children.ts";
@@ -23,7 +24,6 @@ import {
   getInstallTarget,
   getNodeId,
   getNodeRequirements,
-  getServiceName,
   getSshAccess,
   getSshTarget,
   type Host,

@@ -1,8 +1,8 @@
 /** Plans the nftables rules that close a host's private ports to everyone outside the cluster. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { acceptFrom, formatPeerRules, getTable, rulesFile } from "../../plan/firewall.ts";
+import { getServiceName } from "../../plan/service-name.ts";
 import { unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
-import { getServiceName } from "./nodes.ts";
 import type { HostPort, PlannedUnit } from "./services.ts";
 
 const nft = "/usr/sbin/nft";

@@ -9,6 +9,7 @@ import { getClusterCredentialFiles } from "../../plan/clustered.ts";
 import type { Placement } from "../../plan/derive.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
+import { getServiceName } from "../../plan/service-name.ts";
 import { findManagedEngine, findSidecar } from "../../plan/sidecar.ts";
 import { getNodeBinary, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { getPathSettings, listWritablePaths } from "../../plan/unit-sandbox.ts";
@@ -27,11 +28,6 @@ export function listNodeHosts(spec: ClusterSpec): Host[] {
 /** An ID does not depend on the host's position in the list, so any host can be removed. */
 export function getNodeId({ name }: Pick<ClusterSpec, "name">, host: Pick<Host, "name">): string {
   return `${name}-${host.name}`;
-}
-
-/** Node IDs have no dot, so these names cannot collide with them. */
-export function getServiceName({ name }: Pick<ClusterSpec, "name">, service: string): string {
-  return `${name}.${service}`;
 }
 
 /** Returns the resource inputs that reach a host. */

@@ -4,6 +4,7 @@ import { checksumOf, type ClusterSpec } from "@quorumkit/schema";
 import { fileNames } from "../../plan/clustered.ts";
 import { toConnectHost } from "../../plan/endpoints.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { getServiceName } from "../../plan/service-name.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import { formatValue, revisionSetting, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import { getHomeSettings } from "../../plan/unit-sandbox.ts";
@@ -19,7 +20,7 @@ import {
   planPrometheus,
   targetsByName,
 } from "../../services/prometheus/service.ts";
-import { getListenAddress, getServiceName, type Host, listHosts, lowPortSettings } from "./nodes.ts";
+import { getListenAddress, type Host, listHosts, lowPortSettings } from "./nodes.ts";
 
 export const serviceKinds = ["node-exporter", "load-balancer", "alertmanager", "prometheus", "grafana"] as const;
 export type ServiceKind = (typeof serviceKinds)[number];
