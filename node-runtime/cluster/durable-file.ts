@@ -1,7 +1,7 @@
 /** Small files in the data directory. Writes are atomic and crash-safe. */
 import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
-import { replaceFile } from "../common/files.ts";
+import { ignoreMissing, replaceFile } from "../common/files.ts";
 import { fileError } from "../etcd/errors.ts";
 
 export function writeJsonDurably(path: string, value: unknown): Promise<void> {
@@ -30,8 +30,7 @@ export function ifExists<Result>(
   operation: Promise<Result>,
   option = "storage.data_dir",
 ): Promise<Result | undefined> {
-  return operation.catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+  return operation.catch(ignoreMissing).catch((error: unknown) => {
     throw fileError(error, path, option);
   });
 }

@@ -8,8 +8,7 @@ import type { PresenceRecord } from "./records.ts";
 interface PresencePublisherOptions extends Pick<LeasePublisherOptions, "store" | "log"> {
   nodeId: string;
   getPresence: () => PresenceRecord;
-  /** Default 10 s. */
-  ttlMilliseconds?: number;
+  ttlMilliseconds: number;
 }
 
 /** Other nodes decide on the published redundancy whether they may stop, so it cannot wait for a regular heartbeat. */
@@ -22,12 +21,11 @@ const messages = {
 };
 
 export class PresencePublisher extends LeasePublisher {
-  constructor({ nodeId, getPresence, ttlMilliseconds = 10_000, ...options }: PresencePublisherOptions) {
+  constructor({ nodeId, getPresence, ...options }: PresencePublisherOptions) {
     let presence: PresenceRecord | undefined;
     super({
       ...options,
       messages,
-      ttlMilliseconds,
       getValues: (leaving) => {
         presence = getPresence();
         return new Map([[nodesPrefix + nodeId, JSON.stringify(leaving ? { ...presence, leaving } : presence)]]);
