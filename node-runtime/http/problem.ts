@@ -85,6 +85,12 @@ export class ApiProblem extends Error {
     this.headers = extras.headers ?? {};
     this.members = extras.members ?? {};
   }
+
+  /** Returns a problem of the same type. It keeps the headers and the cause, but not the members, which describe the old detail. */
+  withDetail(detail: string, extras: ProblemExtras = {}): ApiProblem {
+    const { code, title, statusCode: status, headers, cause } = this;
+    return new ApiProblem({ code, title, status }, detail, { headers, cause, ...extras });
+  }
 }
 
 /** Rejects a request before it has had any effect, so the client may repeat it, even if it is a write. */

@@ -114,8 +114,7 @@ function parseBatch(
       return parseSubmission(body, settings(), at);
     } catch (error) {
       if (!(error instanceof ApiProblem)) throw error;
-      const { code, title, statusCode: status, message } = error;
-      throw new ApiProblem({ code, title, status }, `tasks[${index}]: ${message}`);
+      throw error.withDetail(`tasks[${index}]: ${error.message}`);
     }
   });
 }
@@ -170,13 +169,9 @@ async function retryAll(
   const outcome = await changeAll(deps, { status, types, matches, limit, cursor }, retryOne, signal).catch(
     (error: unknown) => {
       if (retried === 0) throw error;
-      const { code, title, statusCode: status, message, headers, cause } = toProblem(error);
+      const problem = toProblem(error);
       const members = { retried, next_cursor: `${began}.${position}` };
-      throw new ApiProblem({ code, title, status }, `${retried} tasks were requeued before this error: ${message}`, {
-        headers,
-        members,
-        cause,
-      });
+      throw problem.withDetail(`${retried} tasks were requeued before this error: ${problem.message}`, { members });
     },
   );
   const next = outcome.nextCursor === null ? null : `${began}.${outcome.nextCursor}`;

@@ -77,14 +77,14 @@ export class Submitter {
     const submitted = outcomes.map((outcome) => (outcome.status === "fulfilled" ? outcome.value : null));
     const failure = outcomes.find((outcome) => outcome.status === "rejected");
     if (failure === undefined) return submitted.filter((each) => each !== null);
-    const { code, title, statusCode: status, message, headers, cause } = toProblem(failure.reason);
+    const problem = toProblem(failure.reason);
     const isUnknown = outcomes.some(
       (outcome) => outcome.status === "rejected" && toProblem(outcome.reason).members.outcome === "unknown",
     );
     if (!isUnknown && !submitted.some((each) => each?.created)) throw failure.reason;
     const members = { outcome: "unknown", task_ids: submitted.map((each) => each?.located.task.id ?? null) };
-    const detail = `the batch was interrupted; the tasks in task_ids are queued, and others may be: ${message}`;
-    throw new ApiProblem({ code, title, status }, detail, { headers, members, cause });
+    const detail = `the batch was interrupted; the tasks in task_ids are queued, and others may be: ${problem.message}`;
+    throw problem.withDetail(detail, { members });
   }
 
   /**

@@ -33,12 +33,7 @@ export function documentNotFound(collection: string, id: string): ApiProblem {
 
 /** Returns the same problem with a new detail and further members. */
 export function reviseProblem(problem: ApiProblem, detail: string, members: object = {}): ApiProblem {
-  const { code, title, statusCode: status, headers } = problem;
-  return new ApiProblem({ code, title, status }, detail, {
-    headers,
-    members: { ...problem.members, ...members },
-    cause: problem,
-  });
+  return problem.withDetail(detail, { members: { ...problem.members, ...members }, cause: problem });
 }
 
 /** @param field a dotted path in the request body */

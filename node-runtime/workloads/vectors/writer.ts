@@ -178,9 +178,9 @@ export class Writer {
 export function explainFailure(capacity: Capacity, error: unknown, written: number, progress: string): unknown {
   const cause = error instanceof StoreFullError ? capacity.reject({ reason: "store", detail: error.message }) : error;
   if (written === 0) return cause;
-  const { code, title, statusCode: status, message, headers, members } = toProblem(cause);
-  const extras = { headers, members: { ...members, outcome: "unknown", written }, cause };
-  return new ApiProblem({ code, title, status }, `${message}; ${progress}`, extras);
+  const problem = toProblem(cause);
+  const members = { ...problem.members, outcome: "unknown", written };
+  return problem.withDetail(`${problem.message}; ${progress}`, { members, cause });
 }
 
 function nameDocument(problem: ApiProblem, document: DocumentInput, field: string, { kind }: ParsedWrite): ApiProblem {
