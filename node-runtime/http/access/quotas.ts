@@ -63,6 +63,20 @@ export class Quotas {
     return mayBeAvailable(counter, quota, amount) && this.#leaseAndTake(counter, quota, amount);
   }
 
+  /**
+   * Takes the amount for a request, if its API key has a quota.
+   * @returns a function that refunds the unused part
+   * @throws ApiProblem `quota-exceeded`, store errors
+   */
+  async reserve(quota: Quota | undefined, amount: number): Promise<(unused: number) => void> {
+    if (quota === undefined) return () => undefined;
+    const takenAt = this.#now();
+    if (!(await this.take(quota, amount))) throw quotaExceeded(quota, this.resetsAt(), this.#now());
+    return (unused) => {
+      this.refund(quota, takenAt, unused);
+    };
+  }
+
   /** Refunds an amount for work that was not done. Has no effect if it was taken on another day. */
   refund(quota: Quota, takenAt: number, amount = 1): void {
     if (toUtcDay(takenAt) === toUtcDay(this.#now())) this.#getCounter(quota).credit += amount;

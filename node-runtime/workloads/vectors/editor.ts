@@ -1,5 +1,5 @@
 /** Updates the metadata of existing documents, and deletes documents. */
-import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
+import type { Quota } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Compare, Operation, TxnResult } from "../../store/store.ts";
 import { toChunks } from "./chunks.ts";
@@ -43,7 +43,7 @@ export class Editor {
     update: Update,
     { quota, signal }: { quota: Quota | undefined; signal: AbortSignal },
   ): Promise<number> {
-    const { collections, documents, capacity, engine, barrier, metrics, quotas, now } = this.#deps;
+    const { collections, documents, capacity, engine, barrier, metrics, quotas } = this.#deps;
     const collection = await collections.resolve(scope, name);
     if (collection === undefined) return 0;
     engine.requireWritable?.(collection.uid, hasFilter(scope));
@@ -54,9 +54,7 @@ export class Editor {
     if (expected === 0) return 0;
     const shortage = (await capacity.listShortages()).find(({ reason }) => reason === "disk");
     if (shortage !== undefined) throw capacity.reject(shortage);
-    const takenAt = now();
-    if (quota !== undefined && !(await quotas.take(quota, expected)))
-      throw quotaExceeded(quota, quotas.resetsAt(), now());
+    const refund = await quotas.reserve(quota, expected);
     let updated = 0;
     try {
       for await (const page of edit.list()) {
@@ -76,7 +74,7 @@ export class Editor {
         `${updated} documents were updated, and it is safe to repeat the request`,
       );
     } finally {
-      if (quota !== undefined) quotas.refund(quota, takenAt, Math.max(0, expected - updated));
+      refund(Math.max(0, expected - updated));
     }
   }
 

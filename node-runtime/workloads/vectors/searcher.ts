@@ -1,7 +1,7 @@
 /** Runs searches: chooses the mode, embeds the query, and caches results. */
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
+import type { Quota } from "../../http/access/quotas.ts";
 import type { JsonParts } from "../../http/send-json.ts";
 import type { VectorContext } from "./context.ts";
 import type { Collections } from "./collections.ts";
@@ -101,14 +101,11 @@ export class Searcher {
 
   /** Takes the quota for a request that has several searches, and refunds it if the request fails. */
   async withQuota<Result>(quota: Quota | undefined, count: number, run: () => Promise<Result>): Promise<Result> {
-    const { quotas, now } = this.#deps;
-    if (quota === undefined) return run();
-    const takenAt = now();
-    if (!(await quotas.take(quota, count))) throw quotaExceeded(quota, quotas.resetsAt(), now());
+    const refund = await this.#deps.quotas.reserve(quota, count);
     try {
       return await run();
     } catch (error) {
-      quotas.refund(quota, takenAt, count);
+      refund(count);
       throw error;
     }
   }

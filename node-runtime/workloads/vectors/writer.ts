@@ -1,5 +1,5 @@
 /** Creates and replaces documents. A write is acknowledged only after the store has committed it. */
-import { type Quota, quotaExceeded } from "../../http/access/quotas.ts";
+import type { Quota } from "../../http/access/quotas.ts";
 import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import { StoreFullError } from "../../store/errors.ts";
@@ -56,7 +56,7 @@ export class Writer {
     request: ParsedWrite,
     options: WriteOptions,
   ): Promise<WriteResult | undefined> {
-    const { collections, capacity, engine, barrier, metrics, quotas, now } = this.#deps;
+    const { collections, capacity, engine, barrier, metrics, quotas } = this.#deps;
     const batch = await this.#check(scope, collection, request, options);
     const documents = batch.list();
     if (documents.length === 0) return batch.toResult(0);
@@ -67,10 +67,7 @@ export class Writer {
     const documentIds = documents.map(({ id }) => id);
     using reservation = await capacity.reserve(collection, documentIds, vectors.length, bytes);
     const { quota, signal } = options;
-    const takenAt = now();
-    if (quota !== undefined && !(await quotas.take(quota, documents.length))) {
-      throw quotaExceeded(quota, quotas.resetsAt(), now());
-    }
+    const refund = await quotas.reserve(quota, documents.length);
     let written = 0;
     try {
       const ready = await this.#embed(batch, documents, collection, options);
@@ -95,7 +92,7 @@ export class Writer {
       const progress = `${written} of ${documents.length} documents were written, and it is safe to resend documents that have IDs`;
       throw explainFailure(capacity, error, written, progress);
     } finally {
-      if (quota !== undefined) quotas.refund(quota, takenAt, documents.length - written);
+      refund(documents.length - written);
     }
   }
 
