@@ -1,17 +1,13 @@
 /** What the routes of the Qdrant API share. */
-import { Readable } from "node:stream";
 import type { FastifyContextConfig, FastifyReply, FastifyRequest, RouteShorthandOptions } from "fastify";
 import type * as z from "zod";
 import { type JsonParts, sendJsonParts } from "../../../http/send-json.ts";
 import { parseFields } from "../input/fields.ts";
-import { getRawBody } from "../routes/common.ts";
+import { getRawBody, sendChunks } from "../routes/common.ts";
 import { parseJson } from "./input.ts";
 import type { ReadRequest } from "./point-reader.ts";
 
 export const collectionPath = "/collections/:name";
-
-/** A client that stalls must not keep a response in memory. */
-const idleMilliseconds = 300_000;
 
 const bufferedLength = 1024 * 1024;
 
@@ -63,6 +59,5 @@ export async function streamResult(reply: FastifyReply, result: AsyncGenerator<s
     for (let part = first; !part.isLast;) yield (part = await read()).text;
     yield formatEnd(reply);
   }
-  reply.raw.setTimeout(idleMilliseconds, () => reply.raw.destroy());
-  return reply.type("application/json; charset=utf-8").send(Readable.from(readAll(), { objectMode: false }));
+  return sendChunks(reply, "application/json; charset=utf-8", readAll());
 }

@@ -1,5 +1,6 @@
 /** Dependencies, schemas and helpers that the workload's routes share. */
-import type { FastifyRequest, FastifySchemaCompiler } from "fastify";
+import { Readable } from "node:stream";
+import type { FastifyReply, FastifyRequest, FastifySchemaCompiler } from "fastify";
 import { validatorCompiler } from "fastify-type-provider-zod";
 import * as z from "zod";
 import type { Aliases } from "../aliases.ts";
@@ -67,4 +68,13 @@ export function chooseCollection(inBody: string | undefined, inQuery: string | u
     throw invalidBody("collection", `is ${inBody}, but the query string names ${inQuery}`);
   }
   return inBody ?? inQuery ?? defaultCollection;
+}
+
+/** A client that stalls must not keep its slot, or a response in memory. */
+export const idleMilliseconds = 300_000;
+
+/** Streams a response of any size, and disconnects a client that stalls. */
+export function sendChunks(reply: FastifyReply, type: string, chunks: AsyncIterable<string | Buffer>): FastifyReply {
+  reply.raw.setTimeout(idleMilliseconds, () => reply.raw.destroy());
+  return reply.type(type).send(Readable.from(chunks, { objectMode: false }));
 }

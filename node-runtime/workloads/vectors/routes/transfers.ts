@@ -1,5 +1,4 @@
 /** Routes that export and import a collection. */
-import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
@@ -8,13 +7,10 @@ import { problemResponses, retryLater } from "../../../http/problem.ts";
 import { readStreamedBody } from "../../../http/streamed-body.ts";
 import { collectionName } from "../input/fields.ts";
 import { invalidBody } from "../problems.ts";
-import { tags, type VectorRouteDeps } from "./common.ts";
+import { idleMilliseconds, sendChunks, tags, type VectorRouteDeps } from "./common.ts";
 
 const ndjsonType = "application/x-ndjson";
 const params = z.object({ name: collectionName });
-
-/** A client that stalls must not keep its slot. */
-const idleMilliseconds = 300_000;
 
 /** Bounds the memory of transfers. The returned function takes a slot until the response ends. */
 function createLimit(transfers: string, limit: number): (reply: FastifyReply) => void {
@@ -55,8 +51,7 @@ export function transferRoutes(parent: FastifyInstance, { exporter, importer }: 
     async ({ params: { name }, holderLimits }, reply) => {
       admitExport(reply);
       const chunks = await exporter.export(holderLimits, name, createClientSignal(reply));
-      reply.raw.setTimeout(idleMilliseconds, () => reply.raw.destroy());
-      return reply.type(ndjsonType).send(Readable.from(chunks, { objectMode: false }));
+      return sendChunks(reply, ndjsonType, chunks);
     },
   );
   app.put(
