@@ -1,5 +1,6 @@
 /** Makes reads from the search index linearizable: a read waits until the index has every write acknowledged before it. */
 import { raceAbort } from "../../common/race-abort.ts";
+import type { Store } from "../../store/store.ts";
 import type { WorkloadContext } from "../workload.ts";
 import type { VectorEngine } from "./engine.ts";
 import { collectionsPrefix } from "./layout.ts";
@@ -12,6 +13,12 @@ export type ConsistencyLevel = (typeof consistencyLevels)[number];
 export function allowsStale(level: ConsistencyLevel | undefined, settings: VectorSettings): boolean {
   const chosen = level ?? settings.readConsistency;
   return chosen === "one" || chosen === "stale";
+}
+
+/** Returns the store's revision, through a linearizable read of an empty range. */
+export async function readStoreRevision(store: Pick<Store, "range">): Promise<number> {
+  const { revision } = await store.range({ start: collectionsPrefix, end: `${collectionsPrefix}\0` });
+  return revision;
 }
 
 export class ReadBarrier {
@@ -51,9 +58,9 @@ export class ReadBarrier {
   /** Concurrent callers share a read, but never one that started before they arrived. */
   #readRevision(): Promise<number> {
     if (this.#next !== undefined) return this.#next;
-    const next = this.#running.then(async () => {
+    const next = this.#running.then(() => {
       this.#next = undefined;
-      return (await this.#store.range({ start: collectionsPrefix, end: `${collectionsPrefix}\0` })).revision;
+      return readStoreRevision(this.#store);
     });
     this.#running = next.catch(() => undefined);
     return (this.#next = next);

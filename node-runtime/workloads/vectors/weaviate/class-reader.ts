@@ -4,10 +4,11 @@ import { compareKeys } from "../../../store/keys.ts";
 import { getValueRevision } from "../../../store/offloaded-store.ts";
 import type { Store } from "../../../store/store.ts";
 import { toChunks } from "../chunks.ts";
-import { collectionsPrefix, decodeDocument, documentKey, type StoredDocument } from "../layout.ts";
+import { decodeDocument, documentKey, type StoredDocument } from "../layout.ts";
 import type { CountQuery } from "../local-index/protocol.ts";
 import { matchesFilter } from "../match-filter.ts";
 import { searchTimedOut } from "../problems.ts";
+import { readStoreRevision } from "../read-barrier.ts";
 import type { Availability, ReadKind, Route } from "./availability.ts";
 import type { TrackedChanges } from "./change-log.ts";
 import type { ClassSettings } from "./classes.ts";
@@ -68,7 +69,7 @@ export class ClassReader {
   async sync(): Promise<void> {
     const { store, mirror } = this.#deps;
     if (this.#query.allowsStale === true) return;
-    const { revision } = await store.range({ start: collectionsPrefix, end: `${collectionsPrefix}\0` });
+    const revision = await readStoreRevision(store);
     await mirror.seen.reach(revision, AbortSignal.timeout(this.#getTimeout()));
   }
 

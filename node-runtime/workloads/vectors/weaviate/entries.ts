@@ -29,6 +29,16 @@ export async function readEntries(store: Store, uid: string, versions: readonly 
   return entries.map((entry, at) => (entry && getValueRevision(entry) === versions[at]?.revision ? entry : undefined));
 }
 
+/** Returns the revisions that are still the current ones of their documents. */
+export async function selectCurrent<Item extends Version>(
+  store: Store,
+  uid: string,
+  versions: readonly Item[],
+): Promise<Item[]> {
+  const entries = await readEntries(store, uid, versions);
+  return versions.filter((_, at) => entries[at] !== undefined);
+}
+
 /**
  * Puts a value for each document whose revision is still the current one.
  * @returns the last revision that it wrote, or 0

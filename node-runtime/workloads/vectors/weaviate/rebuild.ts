@@ -14,7 +14,7 @@ import { documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import { firstCopyGeneration, latestFormat, needsRebuild } from "./classes.ts";
 import type { Counts } from "./counts.ts";
-import { readEntries } from "./entries.ts";
+import { selectCurrent } from "./entries.ts";
 import { type ClassCopy, ObjectStore, type VersionedValue } from "./object-store.ts";
 import { type DocumentDeps, Reconciler, toExpected, toVersionedValue } from "./reconcile.ts";
 import { formatKey } from "./records.ts";
@@ -169,7 +169,8 @@ export class Rebuilder {
         );
         const expected = due.map(toExpected);
         const copies = await Promise.all(pool.ready.map((client) => target.inspect(client, uid, expected)));
-        const missing = await this.#selectCurrent(
+        const missing = await selectCurrent(
+          this.#deps.store,
           uid,
           due.filter((_, at) => !copies.every((found) => found[at]?.isIndexed)),
         );
@@ -201,7 +202,8 @@ export class Rebuilder {
   async #readValues(uid: string, documents: readonly VersionedValue[]): Promise<VersionedValue[]> {
     const offloaded = documents.filter(({ value }) => parseReference(value) !== undefined);
     const values = await this.#deps.objects.read(uid, offloaded.map(toExpected));
-    const [lost] = await this.#selectCurrent(
+    const [lost] = await selectCurrent(
+      this.#deps.store,
       uid,
       offloaded.filter((_, at) => values[at] === undefined),
     );
@@ -210,11 +212,6 @@ export class Rebuilder {
       ...documents.filter((each) => !offloaded.includes(each)),
       ...offloaded.flatMap((each, at) => (values[at] === undefined ? [] : { ...each, value: values[at] })),
     ];
-  }
-
-  async #selectCurrent(uid: string, documents: readonly VersionedValue[]): Promise<VersionedValue[]> {
-    const entries = await readEntries(this.#deps.store, uid, documents);
-    return documents.filter((_, at) => entries[at] !== undefined);
   }
 
   /** @param isNew whether all of the copy still has to be written */

@@ -8,7 +8,7 @@ import { documentKey, parseDocumentKey, toVector } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import type { WeaviateClient } from "./client.ts";
 import type { WeaviateDeps } from "./deps.ts";
-import { readEntries, readLatest, replaceValues } from "./entries.ts";
+import { readLatest, replaceValues, selectCurrent } from "./entries.ts";
 import { type ExpectedValue, type ObjectStore, searchObjects, type VersionedValue } from "./object-store.ts";
 import { toUuid, type Version } from "./objects.ts";
 import { incompletePrefix } from "./records.ts";
@@ -53,7 +53,8 @@ export class Reconciler {
     let deleted = 0;
     for await (const versions of this.#objects.scan(collection.uid, through)) {
       signal.throwIfAborted();
-      const obsolete = await this.#selectObsolete(collection, versions);
+      const current = new Set(await selectCurrent(this.#deps.store, collection.uid, versions));
+      const obsolete = versions.filter((version) => !current.has(version));
       await this.#objects.delete(collection, obsolete);
       await this.#objects.deleteUnindexed(collection, obsolete);
       // A failed `probeWrites` leaves objects without an ID, which are not documents.
@@ -160,17 +161,16 @@ export class Reconciler {
       const found = await Promise.all(chunk.map((each) => this.#isReachable(collection, each, each.vector, suspects)));
       const missed = chunk.filter((_, at) => found[at] === false);
       // A document that has been replaced meanwhile says nothing about the graph.
-      const replaced = await this.#selectObsolete(collection, missed);
-      incomplete.push(...missed.filter((each) => !replaced.includes(each)));
-      unreachable += missed.length - replaced.length;
+      const current = await selectCurrent(store, collection.uid, missed);
+      incomplete.push(...current);
+      unreachable += current.length;
       signal.throwIfAborted();
     }
     if (incomplete.length > 0) {
       while (mirror.backlogBytes >= settings().weaviate.maxBacklogBytes) await delay(500, undefined, { signal });
       await mirror.awaitApplied(await replaceValues(store, collection.uid, incomplete, ({ value }) => value), signal);
     }
-    const replaced = await this.#selectObsolete(collection, absent);
-    return { repaired: incomplete, unreachable, lost: absent.filter((version) => !replaced.includes(version)) };
+    return { repaired: incomplete, unreachable, lost: await selectCurrent(store, collection.uid, absent) };
   }
 
   async #isReachable(
@@ -185,11 +185,6 @@ export class Reconciler {
     const name = this.#objects.getName(collection.uid);
     const results = await Promise.all(clients.map((client) => isReachable(client, name, collection, version, vector)));
     return results.every(Boolean);
-  }
-
-  async #selectObsolete({ uid }: Collection, versions: readonly Version[]): Promise<Version[]> {
-    const entries = await readEntries(this.#deps.store, uid, versions);
-    return versions.filter((_, at) => entries[at] === undefined);
   }
 }
 
