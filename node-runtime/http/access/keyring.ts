@@ -139,9 +139,13 @@ function readBasicPassword(request: FastifyRequest, authorization: string): stri
   return /^[^:]*:(.+)$/s.exec(Buffer.from(encoded, "base64").toString("utf8"))?.[1];
 }
 
+export function readBearerToken({ headers }: FastifyRequest): string | undefined {
+  return /^Bearer +(\S+) *$/i.exec(headers.authorization ?? "")?.[1];
+}
+
 export function readCredential(request: FastifyRequest, headers: readonly string[]): PresentedCredential | undefined {
   const { authorization = "" } = request.headers;
-  const bearer = /^Bearer +(\S+) *$/i.exec(authorization)?.[1];
+  const bearer = readBearerToken(request);
   const { unwrapCredential } = request.routeOptions.config;
   const text =
     bearer === undefined

@@ -30,6 +30,10 @@ export interface Condition {
   readonly tag: string | undefined;
 }
 
+export function isConditional({ ifMatch, ifNoneMatch }: Condition): boolean {
+  return ifMatch !== undefined || ifNoneMatch !== undefined;
+}
+
 export interface ManifestPush {
   readonly bytes: Buffer;
   readonly manifest: ParsedManifest;
@@ -83,8 +87,9 @@ export class Catalog {
   }
 
   /** @throws ApiProblem `precondition-failed` */
-  async check(name: string, { ifMatch, ifNoneMatch, tag }: Condition): Promise<void> {
-    if (ifMatch === undefined && ifNoneMatch === undefined) return;
+  async check(name: string, condition: Condition): Promise<void> {
+    if (!isConditional(condition)) return;
+    const { ifMatch, ifNoneMatch, tag } = condition;
     const { store } = this.#deps;
     const current =
       tag === undefined ? await findNewestVersion(store, name) : (await read(store, keys.tag(name, tag)))?.value;
@@ -291,9 +296,8 @@ export class Catalog {
 
   /** A request that is repeated finds its tag at the digest already, and succeeds whatever its condition (RFC 9110). */
   async #checkMove(name: string, tags: readonly string[], digest: string, condition: Condition): Promise<void> {
-    const isConditional = (condition.ifMatch ?? condition.ifNoneMatch) !== undefined;
     for (const tag of tags) {
-      if (!isConditional && !(await this.isImmutable(name, tag))) continue;
+      if (!isConditional(condition) && !(await this.isImmutable(name, tag))) continue;
       const current = (await read(this.#deps.store, keys.tag(name, tag)))?.value.digest;
       if (current === digest) continue;
       await this.check(name, condition);

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { ApiProblem } from "../../http/problem.ts";
-import { type Catalog, type Condition, findNewestVersion, type Pushed } from "./catalog.ts";
+import { type Catalog, type Condition, findNewestVersion, isConditional, type Pushed } from "./catalog.ts";
 import type { BlobRef } from "./content.ts";
 import type { ArtifactContext } from "./context.ts";
 import { createFileManifest } from "./file-manifest.ts";
@@ -44,7 +44,7 @@ export async function findByKey({ store }: Deps, request: FileRequest): Promise<
 async function findByTag({ store, catalog, now }: Deps, request: FileRequest): Promise<VersionRecord | undefined> {
   const { name, tag, condition, author, key } = request;
   // Two clients that race with the same content must not both win.
-  if ((condition.ifMatch ?? condition.ifNoneMatch) !== undefined) return undefined;
+  if (isConditional(condition)) return undefined;
   const number = (await read(store, keys.tag(name, tag)))?.value.version;
   if (number === undefined) return undefined;
   if (await catalog.isImmutable(name, tag)) return (await read(store, keys.version(name, number)))?.value;

@@ -7,6 +7,7 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { LRUCache } from "lru-cache";
 import type { Agent, Dispatcher } from "undici";
 import { createAgent, type NetworkSettings, request } from "../../../common/connections.ts";
+import { readAtMost } from "../../../common/read-at-most.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { imageIndexType, imageManifestType, maxManifestBytes } from "../input/manifest.ts";
 import { artifactProblem } from "../problems.ts";
@@ -107,14 +108,9 @@ export class UpstreamClient {
   }
 
   /** Reads a manifest, a list or a token. */
-  async readDocument(response: UpstreamResponse): Promise<Buffer> {
-    const parts: Buffer[] = [];
-    let size = 0;
-    for await (const chunk of this.stream(response)) {
-      if ((size += chunk.length) > maxManifestBytes) throw this.fail(`has sent more than ${maxManifestBytes} bytes`);
-      parts.push(chunk);
-    }
-    return Buffer.concat(parts);
+  readDocument(response: UpstreamResponse): Promise<Buffer> {
+    const tooLarge = (): ApiProblem => this.fail(`has sent more than ${maxManifestBytes} bytes`);
+    return readAtMost(this.stream(response), maxManifestBytes, tooLarge);
   }
 
   /** `cause` goes only to the log. */

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from "fastify";
 import { isLoopbackHost } from "../../../common/networks.ts";
-import { readCredential } from "../../../http/access/keyring.ts";
+import { readBearerToken, readCredential } from "../../../http/access/keyring.ts";
 import { anyPermission } from "../../../http/access/permissions.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { authenticateOllama, listOllamaRepositories } from "../auth/ollama.ts";
@@ -73,8 +73,8 @@ export function createDownloadQuery(
   return `?token=${tokens.issue({ ollamaKey, blob: digest, scopes: [`repository:${name}:pull`] }, downloadSeconds)}`;
 }
 
-function readToken({ headers }: FastifyRequest): string | undefined {
-  const token = /^Bearer +(\S+)/i.exec(headers.authorization ?? "")?.[1];
+function readToken(request: FastifyRequest): string | undefined {
+  const token = readBearerToken(request);
   return token !== undefined && isToken(token) ? token : undefined;
 }
 

@@ -1,7 +1,8 @@
 /** The OCI distribution API for manifests, tags and referrers. */
 import type { FastifyInstance, FastifyRequest } from "fastify";
+import { readAtMost } from "../../../common/read-at-most.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import { maxTagsPerTransaction } from "../catalog.ts";
+import { isConditional, maxTagsPerTransaction } from "../catalog.ts";
 import { imageIndexType, maxManifestBytes, parseManifest } from "../input/manifest.ts";
 import { isDigest, isTag, parseDigest, parseTag } from "../input/names.ts";
 import { keys, read } from "../layout.ts";
@@ -56,7 +57,7 @@ export function manifestRoutes(app: FastifyInstance, deps: RouteDeps): void {
       const bytes = await readManifest(deps, request);
       const parsed = parseManifest(bytes, request.headers["content-type"]);
       const condition = readCondition(request, tags[0]);
-      if (tags.length !== 1 && (condition.ifMatch ?? condition.ifNoneMatch) !== undefined) {
+      if (tags.length !== 1 && isConditional(condition)) {
         throw new ApiProblem("invalid-request", "If-Match and If-None-Match need exactly one tag");
       }
       const push = { bytes, manifest: parsed, digest: named, tags, condition, author: request.holder };
@@ -131,11 +132,5 @@ async function readManifest(deps: RouteDeps, request: FastifyRequest): Promise<B
     new ApiProblem("body-too-large", `a manifest can have at most ${maxManifestBytes} bytes`);
   const { chunks, length = 0 } = readBody(deps, request);
   if (length > maxManifestBytes) throw tooLarge();
-  const parts: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of chunks) {
-    if ((size += chunk.length) > maxManifestBytes) throw tooLarge();
-    parts.push(chunk);
-  }
-  return Buffer.concat(parts);
+  return readAtMost(chunks, maxManifestBytes, tooLarge);
 }
