@@ -1,5 +1,6 @@
 /** Evaluates the node's health in one place, so that probes, status and metrics always agree. */
 import { backupConflict } from "@quorumkit/schema";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { getPeerProblems, isShared, slow } from "../fault-tolerance/reconciler/plan/peers.ts";
 import type { BackupService } from "../backup/service.ts";
 import { type BackupStatus, readBackupStatus } from "../backup/status.ts";
@@ -47,7 +48,7 @@ async function probeStore({ store, state }: Pick<HealthSources, "store" | "state
   try {
     return { state: "open", status: await withTimeout(store.status(), checkTimeoutMs) };
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     return { state: "failed", reason, closed: error instanceof StoreClosedError };
   }
 }
@@ -184,7 +185,7 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   try {
     return [...checks, ...(await withTimeout(slot.workload.health(), checkTimeoutMs))];
   } catch (error) {
-    const reason = `the health check failed: ${error instanceof Error ? error.message : String(error)}`;
+    const reason = `the health check failed: ${getErrorMessage(error)}`;
     return [...checks, { name: slot.workload.name, status: "unhealthy", reason }];
   }
 }

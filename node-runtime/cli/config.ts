@@ -13,6 +13,7 @@ import {
   strongestApply,
 } from "@quorumkit/schema";
 import { detectImportFormat } from "@quorumkit/schema/import-command";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { tryReadText } from "../common/files.ts";
 import { checkConfig, type ConfigFiles, toFileList, toFileOrList } from "../config/load.ts";
 import { ConfigError, createFileProblem, formatProblems, toProblemDocument } from "../config/problems.ts";
@@ -178,6 +179,6 @@ async function reloadIfRunning(file: string): Promise<string> {
     const { generation } = await reloadNode(config, file);
     return `the node has reloaded it (generation ${generation})`;
   } catch (error) {
-    return `the node has not reloaded it: ${error instanceof Error ? error.message : String(error)}`;
+    return `the node has not reloaded it: ${getErrorMessage(error)}`;
   }
 }

@@ -1,5 +1,6 @@
 /** Runs the command line. */
 import { CommanderError } from "commander";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { ConfigError, formatProblems, toProblemDocument } from "../config/problems.ts";
 import { CommandError, exitCode, type Output, processOutput } from "../common/command-output.ts";
 import { buildProgram } from "./program.ts";
@@ -25,7 +26,7 @@ function reportError(error: unknown, output: Output, isSupervised: boolean): num
     if (output.json) output.out(JSON.stringify({ ok: false, problems: error.problems.map(toProblemDocument) }));
     return isSupervised && error.problems.every(({ passing }) => passing) ? exitCode.failure : exitCode.badConfig;
   }
-  const message = error instanceof Error ? error.message : String(error);
+  const message = getErrorMessage(error);
   output.err(
     message
       .split("\n")

@@ -1,6 +1,7 @@
 /** `restore-data` replaces a stopped node's data with a backup. `drill` tests that a restore would succeed. */
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { count } from "@quorumkit/schema/internal/kit/count.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { RestoreNotice } from "../workloads/module.ts";
 import type { BackupRepository } from "../backup/repository/repository.ts";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
@@ -253,6 +254,6 @@ async function reportDrillResult(config: NodeConfig, result: DrillResult): Promi
     });
     return response.status < 300 ? "yes" : getErrorDetail(response);
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return getErrorMessage(error);
   }
 }

@@ -1,4 +1,5 @@
 /** Starts phases in order and stops them in reverse order, each with a timeout. */
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 
 /** One step of startup and shutdown. */
 export interface StartPhase {
@@ -28,7 +29,7 @@ export class StartError extends Error {
 
   constructor(phase: string, cause: unknown) {
     const code = getErrorCode(cause);
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = getErrorMessage(cause);
     super(`start failed in phase ${phase}: ${code === undefined ? "" : `${code}: `}${reason}`, { cause });
     this.phase = phase;
     this.code = code;

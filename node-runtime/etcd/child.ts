@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import type { Logger } from "pino";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { type ChildProcess, startProcess } from "../process/child-process.ts";
 import { EtcdClient, type EtcdTls } from "../store/etcd/client.ts";
 import { readMaterial } from "../tls/material.ts";
@@ -97,7 +98,7 @@ async function probeStatus(plan: EtcdPlan, signal: AbortSignal): Promise<string 
       client.close();
     }
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return getErrorMessage(error);
   }
 }
 

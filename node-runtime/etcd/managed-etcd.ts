@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { commonHostOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { tryToBind } from "@quorumkit/schema/internal/kit/try-to-bind.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { BackoffLimits } from "../process/child-process.ts";
 import { replaceFile } from "../common/files.ts";
 import { type DirectoryLock, lockDirectory } from "../store/embedded/lock.ts";
@@ -101,7 +102,7 @@ async function lockData(directory: string): Promise<DirectoryLock> {
 async function checkCertificates({ tls, clientUrl }: EtcdPlan): Promise<string | undefined> {
   if (tls === undefined) return undefined;
   const { cert } = await readMaterial("p2p.tls", tls).catch((error: unknown) => {
-    throw new EtcdError("etcd-certificates", error instanceof Error ? error.message : String(error), { cause: error });
+    throw new EtcdError("etcd-certificates", getErrorMessage(error), { cause: error });
   });
   // A wildcard match implies nothing about the other nodes' certificates.
   return new X509Certificate(cert).checkHost(commonHostOf(new URL(clientUrl).hostname), {

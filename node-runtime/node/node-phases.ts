@@ -1,6 +1,7 @@
 /** The node's startup phases. The API listens before the store opens, so that probes get a response immediately. */
 import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { getDataPaths, findData } from "../backup/restore/data-paths.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
 import { createHostAllowlist } from "../common/host-allowlist.ts";
@@ -272,6 +273,6 @@ async function withListenContext<Result>(label: string, work: Promise<Result>): 
   } catch (error) {
     const [code, reason] = listenProblems[(error as NodeJS.ErrnoException).code ?? ""] ?? [];
     if (code !== undefined) throw new ListenError(code, `${label}: ${reason ?? ""}`, error);
-    throw new Error(`${label}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new Error(`${label}: ${getErrorMessage(error)}`, { cause: error });
   }
 }

@@ -29,7 +29,3 @@ export class P2pError extends Error {
     this.code = code;
   }
 }
-
-export function getErrorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -1,12 +1,13 @@
 /** The node's side of peer-to-peer: manages the libp2p worker and the state that outlives it. */
 import type { Logger } from "pino";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { Loop } from "../common/loop.ts";
 import { raceAbort } from "../common/race-abort.ts";
 import { workerUrl } from "../common/worker-url.ts";
 import type { HealingTracker } from "../metrics/healing-meter.ts";
 import { traceCall } from "../common/spans.ts";
 import type { WorkerSettings } from "./settings.ts";
-import { getErrorMessage, P2pError } from "./errors.ts";
+import { P2pError } from "./errors.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
 import type { P2pMetrics } from "./phase.ts";
 import type {

@@ -2,10 +2,11 @@
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 import type { Logger } from "pino";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { WorkerClient } from "../common/worker-rpc.ts";
 import type { P2pApi } from "./worker/worker.ts";
 import type { WorkerSettings } from "./settings.ts";
-import { getErrorMessage, P2pError, type P2pErrorCode } from "./errors.ts";
+import { P2pError, type P2pErrorCode } from "./errors.ts";
 import type { FromWorker } from "./protocol.ts";
 
 /** The thread's heap limits. Transfer buffers are off-heap and bounded by their own windows. */

@@ -4,6 +4,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { formatReference, importDirectory, importKey, offloadedStore } from "../../store/offloaded-store.ts";
 import { getDefaultPauseEnd, writePauseEnd } from "../../cluster/deletion-pause.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
@@ -178,7 +179,7 @@ async function verifyAndRecord(store: Store, expected: StateSummary, build: Stat
 
 export function toRestoreError(error: unknown): BackupError {
   if (error instanceof BackupError) return error;
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = getErrorMessage(error);
   const code = (error as NodeJS.ErrnoException).code;
   if (code === "ENOSPC" || code === "etcd-disk-full" || /database or disk is full|no space left/i.test(reason)) {
     return new BackupError(

@@ -7,6 +7,7 @@ import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { parseProgress } from "@quorumkit/schema/internal/kit/progress.ts";
 import { requestJson } from "@quorumkit/schema/internal/node-api/transport.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { Environment } from "../../common/programs.ts";
 import { tryReadText } from "../../common/files.ts";
 import { getCgroupLimitFiles, parseCgroupLimit } from "../../metrics/memory.ts";
@@ -85,7 +86,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
       await rm(directory, { recursive: true, force: true });
     }
   } catch (error) {
-    reason = error instanceof Error ? error.message : String(error);
+    reason = getErrorMessage(error);
   }
   const { point, built, readyAt } = progress;
   const rpo = point && computeRpo({ startedAt, stateAt: point.at, coveredUntil, isLatest: backupId === "latest" });

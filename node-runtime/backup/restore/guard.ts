@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import type { NodeConfig } from "@quorumkit/schema";
 import * as z from "zod";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { queryPeers } from "../../cluster/formation/peer-queries.ts";
 import { isManagedMember, getFormationView } from "../../cluster/formation/view.ts";
 import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
@@ -153,7 +154,7 @@ export async function lockData({ dataDirectory }: DataPaths): Promise<DataLock> 
     };
   } catch (error) {
     release();
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     throw new BackupError("restore-target-in-use", `${reason}; stop the process that uses it first`, { cause: error });
   }
 }

@@ -5,6 +5,7 @@ import { drillResult } from "@quorumkit/schema/internal/node-api/backups.ts";
 import type { Logger } from "pino";
 import * as z from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { failureReason } from "../../common/failure-reason.ts";
 import type { DrillResult } from "../status.ts";
 import { nodeCommand } from "./throwaway-node.ts";
@@ -62,7 +63,7 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   if (limit.aborted) terminate();
   const problem = await once(child, "close").then(
     () => undefined,
-    (error: unknown) => `the drill could not be started: ${error instanceof Error ? error.message : String(error)}`,
+    (error: unknown) => `the drill could not be started: ${getErrorMessage(error)}`,
   );
   clearTimeout(timer);
   limit.removeEventListener("abort", terminate);

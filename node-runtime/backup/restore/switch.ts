@@ -8,6 +8,7 @@ import { mkdir, mkdtemp, readFile, rename, rm, rmdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import * as z from "zod";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { ForeignDataError } from "../../cluster/data-ownership.ts";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";
@@ -101,7 +102,7 @@ async function readJournal(dataDirectory: string): Promise<SwitchJournal | undef
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new ForeignDataError(
-      `${path} records the pending steps of a restore, but cannot be read (${error instanceof Error ? error.message : String(error)}); ` +
+      `${path} records the pending steps of a restore, but cannot be read (${getErrorMessage(error)}); ` +
         "repair it, or move it away and run restore-data again",
       { cause: error },
     );

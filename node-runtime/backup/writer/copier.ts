@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { DeletionPauseView } from "../../cluster/deletion-pause.ts";
 import { Loop } from "../../common/loop.ts";
 import type { ObjectStore } from "../../object-store/object-store.ts";
@@ -95,7 +96,7 @@ export class BackupCopy {
     try {
       await this.#report(await this.#update(signal));
     } catch (error) {
-      if (!signal.aborted) await this.#report({ failure: error instanceof Error ? error.message : String(error) });
+      if (!signal.aborted) await this.#report({ failure: getErrorMessage(error) });
       throw error;
     }
   }

@@ -2,6 +2,7 @@
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
 import type { Logger } from "pino";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { BackupError } from "../errors.ts";
 
@@ -42,7 +43,7 @@ export class FailureTracker {
 
   failed(operation: BackupOperation, error: unknown): void {
     const { log, count, enqueueEvent, now, nodeId } = this.#sinks;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     count(operation);
     const isFirst = !this.#failing.has(operation);
     this.#failing.set(operation, reason);

@@ -4,6 +4,7 @@ import { appendFile, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { checkConfig } from "../../config/load.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/node-api-client.ts";
@@ -151,7 +152,7 @@ async function openHistory(directory: string): Promise<(line: string) => Promise
     await mkdir(directory, { recursive: true });
     await append("");
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     const message = `--output-dir ${directory}: cannot be written: ${reason}; choose a writable directory`;
     throw new CommandError(message);
   }

@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ExponentialBackoff, halfJitterGenerator } from "cockatiel";
 import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
 import { markerFile } from "@quorumkit/schema/internal/identity.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
@@ -169,7 +170,7 @@ class FormationRounds {
       formation.setFromDisk(await readLocalData(attemptedConfig.storage));
     } catch (error) {
       if (signal.aborted || attemptedConfig.cluster.peers.length === 0) throw error;
-      this.#lastReasons = `${restoreFailure}${error instanceof Error ? error.message : String(error)}`;
+      this.#lastReasons = `${restoreFailure}${getErrorMessage(error)}`;
       onWaiting([this.#lastReasons]);
       for (
         let waited = 0;

@@ -2,6 +2,7 @@
  * The control loop of all automatic repair: observe, plan, pass the guards, act, record. Self-healing runs it inside the node.
  * `recover` runs it outside, because it must also work while the node is down.
  */
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { RejectionReason } from "./types.ts";
 
 /** What a planner selects: an action of `actions/table.ts`, and the reason for it. */
@@ -96,7 +97,7 @@ async function execute({ run, release }: AdmittedAction): Promise<ActionOutcome>
   } catch (error) {
     return {
       status: "failed",
-      detail: error instanceof Error ? error.message : String(error),
+      detail: getErrorMessage(error),
       milliseconds: elapsed(),
     };
   } finally {

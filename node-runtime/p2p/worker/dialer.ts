@@ -3,7 +3,7 @@ import type { PeerId } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { multiaddr, type Multiaddr } from "@multiformats/multiaddr";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
-import { getErrorMessage } from "../errors.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { TargetReport, TargetSource } from "../protocol.ts";
 import type { PeerContext } from "./context.ts";
 

@@ -6,7 +6,7 @@ import { createSecretKey, randomUUID, type KeyObject } from "node:crypto";
 import type { Connection, Stream } from "@libp2p/interface";
 import { jwtVerify, SignJWT } from "jose";
 import * as z from "zod";
-import { getErrorMessage } from "../errors.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { PeerContext } from "./context.ts";
 import { readJson, StreamReader, writeJson } from "./streams.ts";
 

@@ -5,7 +5,8 @@ import { link, mkdir, open, unlink, writeFile, type FileHandle } from "node:fs/p
 import { dirname } from "node:path";
 import { generateKeyPairFromSeed } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
-import { getErrorMessage, P2pError } from "../errors.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
+import { P2pError } from "../errors.ts";
 
 /** Larger than any key file. */
 const fileLimitBytes = 16_384;

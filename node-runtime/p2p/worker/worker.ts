@@ -1,7 +1,8 @@
 /** The libp2p worker thread. If it dies, the node's API keeps serving and the worker is restarted. */
 import { parentPort, workerData } from "node:worker_threads";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { serve } from "../../common/worker-rpc.ts";
-import { getErrorMessage, P2pError } from "../errors.ts";
+import { P2pError } from "../errors.ts";
 import type { LoadRecord } from "../load-records.ts";
 import type { FetchedBlock, FetchRequest, FromWorker, KnownNode, Member } from "../protocol.ts";
 import type { WorkerSettings } from "../settings.ts";

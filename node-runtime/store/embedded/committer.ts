@@ -1,5 +1,6 @@
 /** Group commit: batches concurrent writes into one commit and responds to each write after that commit. */
 import { setTimeout as delay } from "node:timers/promises";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { StoreFailure } from "../store.ts";
 import {
   LeaseNotFoundError,
@@ -240,7 +241,7 @@ export class Committer {
     try {
       this.#recover(await this.open());
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
+      const message = getErrorMessage(error);
       this.#lastFailure = { code: "store_unavailable", message, at: new Date() };
     }
   }

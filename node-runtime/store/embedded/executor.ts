@@ -1,5 +1,6 @@
 /** Runs each batch of requests in one SQLite transaction. This is the only writer of the file. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { WriteOutcome } from "../errors.ts";
 import { addsData, type GrowthRestrictions } from "../growth.ts";
 import { compareKeys, toKeyInterval } from "../keys.ts";
@@ -48,7 +49,7 @@ export class BatchFailure extends Error {
   readonly outcome: WriteOutcome;
 
   constructor(outcome: WriteOutcome, cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    super(getErrorMessage(cause), { cause });
     this.outcome = outcome;
   }
 }

@@ -2,6 +2,7 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { formatChownHint } from "../../common/files.ts";
 import { InvalidRequestError, StoreLockedError } from "../errors.ts";
 
@@ -28,7 +29,7 @@ function prepareDirectory(directory: string): void {
     }
     syncDirectory(directory);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     const hint = (error as NodeJS.ErrnoException).code === "EACCES" ? `. ${formatChownHint(directory)}` : "";
     throw new InvalidRequestError(`data directory ${directory} cannot be used: ${reason}${hint}`, { cause: error });
   }

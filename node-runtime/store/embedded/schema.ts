@@ -2,6 +2,7 @@
 import { existsSync, statfsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { isCorruption } from "../../common/sqlite-errors.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError } from "../errors.ts";
 
@@ -149,7 +150,7 @@ export function openForWriting(
   } catch (error) {
     database.close();
     if (isCorruption(error)) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = getErrorMessage(error);
       throw new StoreCorruptError(`${file} is corrupted: ${reason}; restore a backup`, { cause: error });
     }
     throw error;
@@ -207,7 +208,7 @@ export function translateReadErrors<Result>(read: () => Result): Result {
   try {
     return read();
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     if (isCorruption(error)) {
       throw new StoreCorruptError(`the store is corrupted: ${reason}; restore a backup`, { cause: error });
     }

@@ -1,6 +1,7 @@
 /** The thread that owns the write connection, so that a slow fsync delays commits but never the API's event loop. */
 import type { DatabaseSync } from "node:sqlite";
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { isCorruption } from "../../common/sqlite-errors.ts";
 import { StoreError } from "../errors.ts";
 import { BatchFailure, Executor } from "./executor.ts";
@@ -17,7 +18,7 @@ const supportsNoopCheckpoint = sqliteMajor > 3 || sqliteMinor >= 51;
 function toWorkerFailure(error: unknown): WorkerFailure {
   const cause = error instanceof BatchFailure ? error.cause : error;
   const outcome = error instanceof BatchFailure ? error.outcome : "unknown";
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = getErrorMessage(cause);
   return { kind: "failed", outcome, message, corrupt: isCorruption(cause) };
 }
 
@@ -112,7 +113,7 @@ class WriteThread {
       if (Number(log?.["log"]) - Number(log?.["checkpointed"]) < checkpointPages) return;
       this.#database.exec("PRAGMA wal_checkpoint(PASSIVE)");
     } catch (error) {
-      this.#send({ kind: "checkpoint-failed", message: error instanceof Error ? error.message : String(error) });
+      this.#send({ kind: "checkpoint-failed", message: getErrorMessage(error) });
     }
   }
 }
@@ -122,7 +123,7 @@ function start(port: MessagePort, settings: WorkerSettings): void {
     new WriteThread(port, openForWriting(settings.file, settings.quickCheckLimitBytes, settings.pragmas), settings);
   } catch (error) {
     const code = error instanceof StoreError ? error.code : isCorruption(error) ? "store_corrupt" : "store_unavailable";
-    const message = error instanceof Error ? error.message : String(error);
+    const message = getErrorMessage(error);
     port.postMessage({ kind: "refused", code, message } satisfies FromWorker);
     port.close();
   }

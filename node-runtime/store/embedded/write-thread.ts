@@ -1,5 +1,6 @@
 /** Starts the thread that owns the write connection and defines its messages. */
 import { Worker } from "node:worker_threads";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
@@ -163,7 +164,7 @@ export function startWriteThread(
     });
     let reason: string | null = null;
     worker.once("error", (error: unknown) => {
-      reason = error instanceof Error ? error.message : String(error);
+      reason = getErrorMessage(error);
     });
     worker.once("exit", () => {
       fail(reason ?? "the write thread exited");

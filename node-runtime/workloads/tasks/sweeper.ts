@@ -3,6 +3,7 @@
  * due, but checks at least once per sweep interval to pick up work that other nodes left behind. Any number of nodes may
  * sweep: every change is fenced, and work that another node has done is skipped.
  */
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { TaskContext } from "./context.ts";
 import {
@@ -119,7 +120,7 @@ export class Sweeper {
       // If an item is still due after the sweep, another node is processing it.
       if (due > startedAt) next = Math.min(next, due);
     } catch (error) {
-      this.#lastError = error instanceof Error ? error.message : String(error);
+      this.#lastError = getErrorMessage(error);
       log.warn({ err: error }, "the task sweep failed and will be retried");
     }
     this.#lastSweep = now();

@@ -3,6 +3,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "pino";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { JsonParts } from "../../http/send-json.ts";
 import { Loop } from "../../common/loop.ts";
 import { countMemory } from "../../common/progress.ts";
@@ -233,7 +234,7 @@ export class IndexFollower implements VectorEngine {
   }
 
   #fail(error: unknown): void {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     if (reason !== this.failure) this.#deps.log.error({ err: error }, "the search index cannot follow the store");
     this.#corrupted ||= isCorruption(error);
     this.#rejectWaiters(reason);

@@ -1,5 +1,6 @@
 /** Requests cluster changes from any node that can apply them. */
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { freeSpace } from "../../../cluster/free-space.ts";
 import { createClientOpener } from "../../../cluster/membership/member-clients.ts";
 import { readPeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
@@ -77,7 +78,7 @@ export async function freeEngineSpace(config: NodeConfig, onProgress: (text: str
     });
     await freeSpace(found, { onProgress });
   } catch (error) {
-    throw new ActionError(error instanceof Error ? error.message : String(error), { cause: error });
+    throw new ActionError(getErrorMessage(error), { cause: error });
   } finally {
     for (const client of opened) client.close();
   }

@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { parse } from "yaml";
 import type { ForceSingleResult } from "@quorumkit/schema/internal/recovery.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { bootstrapFromSnapshot } from "../../../backup/restore/build-etcd.ts";
 import { getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { recordRestore } from "../../../backup/restore/build.ts";
@@ -178,7 +179,7 @@ async function runForceNewCluster(
         return { revision: Number(header.revision), keys: Number(count) };
       } catch (error) {
         if (error instanceof ActionError) throw error;
-        last = error instanceof Error ? error.message : String(error);
+        last = getErrorMessage(error);
       }
       await delay(100);
     }

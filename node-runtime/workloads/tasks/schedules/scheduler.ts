@@ -3,6 +3,7 @@
  * schedule, and it is guarded by the schedule's revision.
  */
 import { setImmediate } from "node:timers/promises";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import type { TaskContext } from "../context.ts";
 import { taskKey } from "../layout.ts";
@@ -137,5 +138,5 @@ export class Scheduler {
 }
 
 function describeError(id: string, error: unknown): string {
-  return `schedule ${id} is due, but cannot submit its task: ${error instanceof Error ? error.message : String(error)}`;
+  return `schedule ${id} is due, but cannot submit its task: ${getErrorMessage(error)}`;
 }
