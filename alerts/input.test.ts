@@ -35,10 +35,8 @@ test("regions affect the rules only if a mode is set", () => {
       .flatMap(({ rules }) => rules)
       .filter((rule) => "alert" in rule);
   const usual = new Set(alertsOf({}).map(({ alert }) => alert));
-  const [standby, stretched] = [
-    alertsOf({ mode: "standby", here: "west" }),
-    alertsOf({ mode: "stretched", here: "eu" }, 1),
-  ];
+  const standby = alertsOf({ mode: "standby", here: "west" });
+  const stretched = alertsOf({ mode: "stretched", here: "eu" }, 1);
   const differing = (alerts: typeof standby) => {
     const names = new Set(alerts.map(({ alert }) => alert));
     return [...usual, ...names].filter((name) => usual.has(name) !== names.has(name));

@@ -66,7 +66,9 @@ test("a limit whose lowering deletes data has no impact if it is raised, and sti
   }
 });
 
-const [deletes, revokes, weakens] = ["deletes-data", "revokes-access", "weakens-protection"] as const;
+const deletes = "deletes-data";
+const revokes = "revokes-access";
+const weakens = "weakens-protection";
 const warns = "depends-on-data";
 const text = "0123456789abcdefghij";
 const key = (fields: object = {}) => [{ name: "ci", permissions: ["readonly"], ...fields }];

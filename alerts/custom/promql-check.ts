@@ -7,7 +7,10 @@ import { parser } from "@prometheus-io/lezer-promql";
 type Node = ReturnType<typeof parser.parse>["topNode"];
 type ValueType = "instant vector" | "range vector" | "scalar" | "string";
 
-const [vector, range, scalar, string] = ["instant vector", "range vector", "scalar", "string"] as const;
+const vector = "instant vector";
+const range = "range vector";
+const scalar = "scalar";
+const string = "string";
 
 interface Signature {
   args: readonly ValueType[];
@@ -119,7 +122,8 @@ class TypeChecker {
         return fail("quoted names are not supported");
       }
       if (name !== null && this.#text(label) === "__name__") fail(`${this.#text(node)} sets the metric name twice`);
-      const [match, value] = [this.#text(operator), this.#unquote(literal)];
+      const match = this.#text(operator);
+      const value = this.#unquote(literal);
       return (match.endsWith("~") ? compileRegex(value).test("") : value === "") !== match.startsWith("!");
     });
     if (name === null && !matchesEmpty.includes(false)) fail(`${this.#text(node)} needs a metric name`);

@@ -7,7 +7,8 @@ import { badAbove, badFrom } from "../kit/thresholds.ts";
 const detectionOff = "predictive detection is disabled";
 
 /** The default confidence threshold of a spec, and the suspicion level at which the alert fires. */
-const [defaultConfidence, phiThreshold] = [0.8, 8];
+const defaultConfidence = 0.8;
+const phiThreshold = 8;
 
 export function predictionRow({ metrics: { node }, select: { nodes, selected } }: DashboardContext): Row {
   const dailyBy = counterBreakdown(nodes, maximum(nodes(node.faultToleranceEnabled)), "1d");

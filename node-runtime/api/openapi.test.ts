@@ -122,7 +122,8 @@ test("a list of keys without values matches its documented schema", async () => 
 });
 
 test("a body is documented if a route takes one, and as required only if it is", async () => {
-  const [tasks, artifacts] = [await readOperations("coordinator"), await readOperations("maif")];
+  const tasks = await readOperations("coordinator");
+  const artifacts = await readOperations("maif");
   assert.equal(tasks("post", "/api/v1/tasks").requestBody?.required, true);
   assert.equal(tasks("post", "/api/v1/tasks/{id}/cancel").requestBody?.required, false);
   assert.equal(tasks("put", "/api/v1/kv/{key}").requestBody?.required, true);

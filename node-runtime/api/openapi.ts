@@ -55,7 +55,8 @@ function listSharedErrors({ method, schema, config }: RouteOptions, security: Se
 
 /** Adds to a route's schema what only the document needs. */
 function completeSchema(route: RouteOptions, security: Security): FastifySchema {
-  const [schema, documented] = [route.schema, route.config?.documented];
+  const schema = route.schema;
+  const documented = route.config?.documented;
   const own = { ...(schema?.response as object), ...(documented?.response as object) };
   // A route with a range of statuses has its own error format.
   const shared = "4xx" in own ? {} : problemResponses(...listSharedErrors(route, security));

@@ -29,7 +29,8 @@ test("health is degraded while there is no recent restore point, and the node st
 
 test("a location that has lost its backups gets new ones, and health is degraded until they return", async (t) => {
   const directory = folderFor(t);
-  const [path, passwordFile] = [join(directory, "backups"), join(directory, "password")];
+  const path = join(directory, "backups");
+  const passwordFile = join(directory, "password");
   await writeFile(passwordFile, "a password");
   const backup = { enabled: true, delta: { interval: "5s" }, storage: { path, password_file: passwordFile } };
   const node = await startTestNode(t, { backup });
@@ -53,7 +54,8 @@ test("a location that has lost its backups gets new ones, and health is degraded
 
 test("a password rotation stays pending across restarts, and a finished one stays finished", async (t) => {
   const directory = folderFor(t);
-  const [passwordFile, unusable] = [join(directory, "password"), join(directory, "file")];
+  const passwordFile = join(directory, "password");
+  const unusable = join(directory, "file");
   await writeFile(unusable, "");
   const run = async (password: string, copy: string, pending: string[]): Promise<void> => {
     await writeFile(passwordFile, password);

@@ -17,7 +17,8 @@ interface ConfigPart {
 test("reloads a changed file out of several, and logs a rejected change once", async (t) => {
   const directory = await temporaryDirectory(t);
   const [port = 0, metrics = 0] = await freePorts(2);
-  const [cold, hot] = [join(directory, "cold.yaml"), join(directory, "hot.yaml")];
+  const cold = join(directory, "cold.yaml");
+  const hot = join(directory, "hot.yaml");
   await writeFile(
     cold,
     `system: coordinator\nnode: { id: node-1 }\napi: { port: ${port} }\nmonitoring: { metrics_port: ${metrics} }\np2p: { enabled: false }\n` +

@@ -16,7 +16,9 @@ test("selects the profile of the system, in any config format", (t) => {
         return index === 0 ? ["start", "--watch", "-c", file] : [`--config=${file}`];
       }),
     );
-  const [standard, proxy, blobs] = [select(), select("system: ollamamax"), select("system: maif")];
+  const standard = select();
+  const proxy = select("system: ollamamax");
+  const blobs = select("system: maif");
   assert.equal(new Set([standard, proxy, blobs]).size, 3);
   assert.equal(select("system: coordinator\n", "node:\n  labels:\n    system: ollamamax\n"), standard);
   assert.equal(select("# system: ollamamax\nsystem: grape\n"), standard);

@@ -78,10 +78,14 @@ export async function freeSpace(
 
 async function waitForCompaction(client: FreeSpaceMember["client"], signal: AbortSignal | undefined): Promise<void> {
   const deadline = performance.now() + compactionTimeoutMilliseconds;
-  let [minInUse, since] = [Number.POSITIVE_INFINITY, performance.now()];
+  let minInUse = Number.POSITIVE_INFINITY;
+  let since = performance.now();
   while (performance.now() - since < settleMilliseconds && performance.now() < deadline) {
     const inUse = Number((await client.status({ signal })).dbSizeInUse);
-    if (inUse < minInUse) [minInUse, since] = [inUse, performance.now()];
+    if (inUse < minInUse) {
+      minInUse = inUse;
+      since = performance.now();
+    }
     await delay(pollIntervalMilliseconds, undefined, { signal });
   }
 }

@@ -61,7 +61,8 @@ test("the verdict doesn't depend on the order of the members", () => {
     .map((hashes) => hashes.map((hash, index) => member(`node-${index}`, hash)));
   fc.assert(
     fc.property(anyMembers, (members) => {
-      const [forward, backward] = [evaluateHashes(members), evaluateHashes([...members].reverse())];
+      const forward = evaluateHashes(members);
+      const backward = evaluateHashes([...members].reverse());
       assert.equal(forward.status, backward.status);
       assert.deepEqual(forward.differing, [...backward.differing].reverse());
     }),

@@ -29,7 +29,8 @@ test("preserves the path prefix of a node's address", async (t) => {
 test("trusts the local node's own certificate and the cluster's CA, and nothing else", async (t) => {
   const directory = await createTestDirectory(t);
   const ca = await TestCa.create(directory);
-  const [served, renewed] = [await ca.issue("served"), await ca.issue("renewed")];
+  const served = await ca.issue("served");
+  const renewed = await ca.issue("renewed");
   const identity = { cert: await readFile(served.cert_file), key: await readFile(served.key_file) };
   const server = createSecureServer(identity, (_, response) => response.end("{}"));
   await once(server.listen(0, "127.0.0.1"), "listening");

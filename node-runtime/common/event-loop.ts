@@ -55,10 +55,12 @@ export class EventLoopMonitor {
     const iterations = this.#histogram.count;
     const delay = meanDelay(now - this.#sampledAt, iterations - this.#iterations);
     for (const listener of this.#listeners) listener(delay);
-    [this.#sampledAt, this.#iterations] = [now, iterations];
+    this.#sampledAt = now;
+    this.#iterations = iterations;
     if (now - this.#windowStartedAt < windowMilliseconds - sampleMilliseconds / 2) return;
     this.#closeWindow(now - this.#windowStartedAt);
-    [this.#windowStartedAt, this.#iterations] = [now, 0];
+    this.#windowStartedAt = now;
+    this.#iterations = 0;
   }
 
   #closeWindow(milliseconds: number): void {

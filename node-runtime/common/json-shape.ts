@@ -33,7 +33,9 @@ export function endOfString(bytes: Buffer, start: number): number {
 export function findExcess(bytes: Buffer, limits: Partial<JsonShape>): string | undefined {
   const { depth = Infinity, values = Infinity, allocations = Infinity } = limits;
   if (bytes.length <= Math.min(depth, values, allocations)) return undefined;
-  let [level, counted, allocated] = [0, 0, 0];
+  let level = 0;
+  let counted = 0;
+  let allocated = 0;
   for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at];
     if (byte === comma) counted += 1;

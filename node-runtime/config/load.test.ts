@@ -206,7 +206,8 @@ for (const [section, option, variable] of [
   ["cluster", "join_token", "QUORUMKIT_JOIN_TOKEN"],
 ] as const) {
   test(`${variable} and ${variable}_FILE take precedence over the other form in the config file`, async (t) => {
-    const [configured, exported] = ["c".repeat(32), "e".repeat(32)];
+    const configured = "c".repeat(32);
+    const exported = "e".repeat(32);
     const tokenFile = await writeConfigFile(t, `${configured}\n`, "token");
     const withFile = await writeConfigFile(t, `${minimalConfig}${section}: { ${option}_file: ${tokenFile} }\n`);
     const withValue = await writeConfigFile(t, `${minimalConfig}${section}: { ${option}: ${exported} }\n`);

@@ -151,7 +151,8 @@ test("detects a member of a different cluster", async (t) => {
 test("reports unusable certificates", async (t) => {
   const directory = await testDirectory(t);
   const ca = await TestCa.create(join(directory, "certificates"));
-  const [one, other] = [await ca.issue("one"), await ca.issue("other")];
+  const one = await ca.issue("one");
+  const other = await ca.issue("other");
   const tls = { ...one, key_file: other.key_file };
   const plan = testPlan(join(directory, "data"), { ports: await freePorts(2), tls });
   await assert.rejects(failedStart(plan), { code: "etcd-certificates", message: /p2p\.tls/ });

@@ -258,7 +258,9 @@ test("accepts peers by a shared certificate name from any address, and rejects a
     "somebody with another certificate of the authority": await ca.issue("other", ["127.0.0.1"]),
   };
   const results = Object.entries(callers).map(async ([who, { cert_file, key_file, ca_file }]) => {
-    const [cert, key, ca] = [await readFile(cert_file), await readFile(key_file), await readFile(ca_file)];
+    const cert = await readFile(cert_file);
+    const key = await readFile(key_file);
+    const ca = await readFile(ca_file);
     const asPeer = async () => {
       const call = request({ host: "127.0.0.1", port: plan.peerPort, path: "/version", cert, key, ca, agent: false });
       const [response] = (await once(call.end(), "response")) as [IncomingMessage];

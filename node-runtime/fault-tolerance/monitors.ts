@@ -86,7 +86,8 @@ export class PassiveMonitors {
     const before = new Map(this.#redundancy.map(({ component, copies, wanted }) => [component, copies - wanted]));
     this.#redundancy = countCopies(poll, { replicationFactor, ...redundancy });
     for (const { component, copies, wanted, detail } of this.#redundancy) {
-      const [spare, spareBefore] = [copies - wanted, before.get(component) ?? 0];
+      const spare = copies - wanted;
+      const spareBefore = before.get(component) ?? 0;
       if (spare < 0 && spare !== spareBefore) {
         // A single node is expected to have only one copy.
         const level = poll === undefined ? "info" : "warn";

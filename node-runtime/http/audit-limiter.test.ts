@@ -6,7 +6,8 @@ test("counts clients beyond the group limit anonymously, without losing any", ()
   const limiter = new AuditLimiter(2);
   let lines = 0;
   for (let client = 0; client < 1_000; client += 1) {
-    const [key, from] = [`PUT ${client}`, `10.0.0.${client}`];
+    const key = `PUT ${client}`;
+    const from = `10.0.0.${client}`;
     const record = { holder: null, credential: null, from, method: "PUT", path: "/api/v1/kv/*", status: 403 };
     for (let round = 0; round < 3; round += 1) {
       if (!limiter.count(key) && limiter.add(key, { ...record, outcome: "forbidden" })) lines += 1;

@@ -48,7 +48,9 @@ test("watches leave connections for short requests, and no client can take those
 test("a long-lived request counts once, and until its response closes", () => {
   const limiter = new ConnectionLimiter(3);
   const createReply = () => ({ raw: new EventEmitter() }) as FastifyReply;
-  const [first, second, third] = [createReply(), createReply(), createReply()];
+  const first = createReply();
+  const second = createReply();
+  const third = createReply();
   for (const reply of [first, first, second, second]) limiter.hold(reply);
   assert.throws(() => {
     limiter.hold(third);

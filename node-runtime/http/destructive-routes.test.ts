@@ -20,7 +20,8 @@ for (const system of describedSystems) {
     for (const [template, operations] of Object.entries(paths)) {
       for (const [name, { summary, tags }] of Object.entries(operations)) {
         if (tags.includes("ollama") || (name !== "delete" && !destructiveSummary.test(summary))) continue;
-        const [method, path] = [name.toUpperCase(), template.replace("{id}", taskId).replaceAll(/\{\w+\}/g, "1")];
+        const method = name.toUpperCase();
+        const path = template.replace("{id}", taskId).replaceAll(/\{\w+\}/g, "1");
         for (const { status, body } of [
           await call(url, `${path}?unknown=1`, { method }),
           await call(url, path, { method, body: { unknown: 1 } }),

@@ -80,7 +80,8 @@ test("keeps trusting an address while DNS fails, until its name no longer exists
   const proxies = createProxies(t, lookUp, () => now);
   const unknown = { headers: { "x-forwarded-for": "192.0.2.1" }, socket: { remoteAddress: "172.18.0.6" } };
   await proxies.refresh();
-  [code, now] = ["EAI_AGAIN", 3_600_000];
+  code = "EAI_AGAIN";
+  now = 3_600_000;
   await assert.rejects(async () => proxies.verify(unknown), { statusCode: 503 });
   assert.ok(proxies.trusts("172.18.0.5"));
   code = "ENOTFOUND";

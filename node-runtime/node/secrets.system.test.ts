@@ -42,7 +42,8 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
     },
   };
   const bucket = { type: "s3", bucket: "backups", region: "eu-west-1" };
-  const [accessKeyId, secretKey] = [secrets["backup.storage.accessKeyId"], secrets["backup.storage.secretAccessKey"]];
+  const accessKeyId = secrets["backup.storage.accessKeyId"];
+  const secretKey = secrets["backup.storage.secretAccessKey"];
   return {
     config: {
       config: {

@@ -30,7 +30,8 @@ test("a node without a ca_file uses the system CAs", async (t) => {
 });
 
 test("a removed node rejoins with the certificate from its config", async (t) => {
-  const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const dataDir = await temporaryDirectory(t);
+  const directory = await temporaryDirectory(t);
   const shown = async (): Promise<string | undefined> => {
     const { certFile, keyFile } = await writeTestCertificate(directory);
     const { keys } = await start(t, dataDir, { cert_file: certFile, key_file: keyFile, ca_file: certFile });

@@ -150,7 +150,8 @@ test("a request that outlasts drain_timeout gets a 503", async (t) => {
 /** Starts and stops a single node. Returns the URLs of the modules that its main thread loaded. */
 async function listLoadedModules(t: TestContext, overrides: object): Promise<string[]> {
   const directory = await temporaryDirectory(t);
-  const [config, loaded] = [join(directory, "node.yaml"), join(directory, "loaded")];
+  const config = join(directory, "node.yaml");
+  const loaded = join(directory, "loaded");
   const [port] = await freePorts(1);
   const storage = { data_dir: join(directory, "data") };
   const settings = { system: "coordinator", node: { id: "node-1" }, storage, monitoring: { enabled: false } };

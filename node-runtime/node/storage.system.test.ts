@@ -171,7 +171,9 @@ test("temp_dir is used if it is safe and large enough, and only the node's expir
     const at = new Date(Date.now() - hours * 3_600_000);
     return utimes(path, at, at);
   };
-  const [expired, recent, otherNode] = [await create(), await create(), await create({}, `${setup.data}-2`)];
+  const expired = await create();
+  const recent = await create();
+  const otherNode = await create({}, `${setup.data}-2`);
   assert.equal(dirname(expired), setup.volume);
   assert.equal((await stat(expired)).mode & 0o777, 0o700);
   await writeFile(setup.path, "not ours");

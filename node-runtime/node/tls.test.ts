@@ -12,7 +12,8 @@ import { startNode } from "./start.ts";
 /** A self-signed certificate for the loopback address. */
 async function certificate(t: TestContext) {
   const directory = await temporaryDirectory(t);
-  const [certFile, keyFile] = [join(directory, "node.crt"), join(directory, "node.key")];
+  const certFile = join(directory, "node.crt");
+  const keyFile = join(directory, "node.key");
   await promisify(execFile)("openssl", [
     ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "1"],
     ...["-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1"],

@@ -70,7 +70,8 @@ async function catchUp(standby: Store, primary: Store, onLine?: (line: StreamLin
 }
 
 async function pair(t: TestContext, values: Record<string, string> = { "kv/a": "1" }) {
-  const [east, west] = [await promote(await openTestStore(t), 1), await openTestStore(t)];
+  const east = await promote(await openTestStore(t), 1);
+  const west = await openTestStore(t);
   await write(east, values);
   await catchUp(west, east);
   return { east, west };
@@ -111,7 +112,8 @@ test("replicates keys and tasks, including the largest, but no regional data", a
 });
 
 test("the initial sync is correct even if keys change during it", async (t) => {
-  const [east, west] = [await promote(await openTestStore(t), 1), await openTestStore(t)];
+  const east = await promote(await openTestStore(t), 1);
+  const west = await openTestStore(t);
   await write(east, many(120, "old"));
   let page = 0;
   await catchUp(west, east, async ({ type }) => {
@@ -266,7 +268,8 @@ test("entries that an earlier version stored are listed as uncertain", async (t)
 });
 
 test("saves the data that a standby had before it first replicated, instead of dropping it", async (t) => {
-  const [{ east }, eu] = [await pair(t), await openTestStore(t)];
+  const { east } = await pair(t);
+  const eu = await openTestStore(t);
   await write(eu, { "kv/own": "1" });
   await catchUp(eu, east);
   assert.deepEqual(

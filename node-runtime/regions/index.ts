@@ -104,7 +104,8 @@ function drillOnSchedule(region: Region, started: Date): Loop {
   let lastCheck = started;
   return new Loop({
     round: async () => {
-      const [since, now] = [lastCheck, new Date(clock().wall)];
+      const since = lastCheck;
+      const now = new Date(clock().wall);
       lastCheck = now;
       region.drill = (await witnesses.drill.read()).value;
       const { drillSchedule: schedule } = settings();

@@ -38,8 +38,10 @@ test("no node holds the lease once a standby has waited for it to expire, regard
   const step = fc.record({ who: fc.constantFrom(0, 1, 2), renews: fc.boolean(), before: pause, after: pause });
   fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
-      const [standby, ...holders] = [new Lease(), new Lease(), new Lease()] as const;
-      let [now, revision] = [0, 1];
+      const standby = new Lease();
+      const holders = [new Lease(), new Lease()] as const;
+      let now = 0;
+      let revision = 1;
       for (const { who, renews, before, after } of steps) {
         const node = [...holders, standby][who] ?? standby;
         const sentAt = at(now);

@@ -124,7 +124,8 @@ class ChangeReader {
     let { beat } = this.position;
     for (const event of events) {
       if (getEventRevision(event) > last) break;
-      const [key, value] = [getEventKey(event), event.type === "put" ? event.entry.value : null];
+      const key = getEventKey(event);
+      const value = event.type === "put" ? event.entry.value : null;
       if (key === heartbeatKey) beat = Number(value);
       else if (isReplicated(key)) changes.set(key, value);
     }

@@ -82,7 +82,8 @@ export async function listUnreplicated(store: Store, cursor = ""): Promise<z.out
  * @returns whether they were cleared
  */
 export async function clearUnreplicated(store: Store, expectedCount: number): Promise<boolean> {
-  let [count, newest] = [0, 0];
+  let count = 0;
+  let newest = 0;
   const counted = await store.get(countKey);
   for await (const { entries } of pagesWithPrefix(store, keysPrefix)) {
     count += entries.length;

@@ -118,7 +118,8 @@ test("health reports the days left and the metric reports the expiry time", asyn
 });
 
 test("fails startup and names the files if they do not match", async (t) => {
-  const [one, other] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const one = await temporaryDirectory(t);
+  const other = await temporaryDirectory(t);
   const { certFile } = await writeTestCertificate(one);
   const { keyFile } = await writeTestCertificate(other);
   const { log } = recordingLog();

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
 
-const [adminToken, key] = ["admin-0123456789abcdef0123456789abcdef", "worker-0123456789abcdef0123456789abcdef"];
+const adminToken = "admin-0123456789abcdef0123456789abcdef";
+const key = "worker-0123456789abcdef0123456789abcdef";
 const limit = { requests_per_second: 1, burst_size: 3 };
 
 test("requests on a held claim are not rate limited, unless their client keeps failing", async (t) => {

@@ -57,7 +57,8 @@ export function withOptions(key: string, values: Values): ManifestChange {
 /** Returns a program's resources as the engine passes them to policies: secrets in plaintext and unknown values marked. */
 export async function registeredResources(program: () => unknown, firstPreview: boolean): Promise<Resource[]> {
   return (await captureRegistrations(program, firstPreview)).map((request) => {
-    const [type, name] = [request.getType(), request.getName()];
+    const type = request.getType();
+    const name = request.getName();
     const { properties } = unwrap(request.getObject()?.toJavaScript() ?? {});
     const props = mapLeaves(properties, (value) => (value === wireUnknown ? unknownValue : value)) as Values;
     return {

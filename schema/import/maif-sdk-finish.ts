@@ -28,7 +28,8 @@ function finishBackupLocations(draft: Draft): void {
     const to = index === 0 ? "backup.storage" : `backup.copies[${index - 1}]`;
     if (index > 0) draft.add(`${to}.name`, `copy-${index}`, "each copy needs a name", ruling);
     for (const name of ["type", "bucket", "region", "encryption"]) {
-      const [value, source] = [valueAt(location, [name]), `${from}.${name}`];
+      const value = valueAt(location, [name]);
+      const source = `${from}.${name}`;
       if (value === undefined) continue;
       if (name === "encryption" && index > 0) {
         draft.note({

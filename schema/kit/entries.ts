@@ -12,7 +12,8 @@ interface EntryDiff {
 
 /** The order of the entries does not count. Those without a name, or with the same one, are matched in their order. */
 export function diffEntries(before: unknown, after: unknown, naming: EntryNaming | undefined): EntryDiff {
-  let [removed, added] = [toList(before), toList(after)];
+  let removed = toList(before);
+  let added = toList(after);
   const match = (identify: (entry: unknown) => string | undefined): [unknown, unknown][] => {
     const candidates = Map.groupBy(added.keys(), (index) => identify(added[index]));
     const partners = removed.map((entry) => {

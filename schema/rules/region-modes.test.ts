@@ -12,7 +12,8 @@ type Values = Record<string, unknown>;
 
 const getErrors = (spec: Values) => readClusterSpec({ name: "orders", system: "coordinator", ...spec }).errors;
 const errorPaths = (spec: Values) => getErrors(spec).map(({ path }) => path);
-const [eu, us] = [{ jurisdictions: ["EU"] }, { jurisdictions: ["US"] }];
+const eu = { jurisdictions: ["EU"] };
+const us = { jurisdictions: ["US"] };
 const dns = { host: "orders.example.com" };
 
 function twoRegions(mode: "standby" | "stretched"): Values {

@@ -47,10 +47,12 @@ export function findReaders(): (model: keyof typeof models, path: readonly strin
     for (const source of objectTypes(from)) {
       for (const target of objectTypes(to)) {
         if (source === target || depth > 4 || !add(visited, source, target)) continue;
-        const [items, targetItems] = [itemType(source), itemType(target)];
+        const items = itemType(source);
+        const targetItems = itemType(target);
         if (items !== undefined && targetItems !== undefined) recordFlow(items, targetItems, depth + 1);
         for (const expected of target.getProperties()) {
-          const [provided, targetDeclaration] = [source.getProperty(expected.name), expected.declarations?.[0]];
+          const provided = source.getProperty(expected.name);
+          const targetDeclaration = expected.declarations?.[0];
           const sourceDeclaration = provided?.declarations?.[0];
           if (
             provided === undefined ||

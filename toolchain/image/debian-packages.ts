@@ -19,7 +19,9 @@ export function parsePackages(text: string): DebianPackage[] {
     .filter((stanza) => /^Package: /m.test(stanza) && /^Status: .* installed$/m.test(stanza))
     .map((stanza) => {
       const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(stanza)?.[1]?.trim();
-      const [name, version, architecture] = [field("Package"), field("Version"), field("Architecture")];
+      const name = field("Package");
+      const version = field("Version");
+      const architecture = field("Architecture");
       if (name === undefined || version === undefined || architecture === undefined) {
         throw new Error(`a package in the dpkg database has no name, version or architecture:\n${stanza}`);
       }

@@ -20,7 +20,8 @@ test("the package and the repository produce the same build context", async () =
   const parts = join(kit, "toolchain", "image");
   const { inputs } = await bundleRuntime(join(kit, "runtime"));
   writeImageParts(parts, inputs);
-  const [packaged, checkout] = [join(folder, "packaged"), join(folder, "checkout")];
+  const packaged = join(folder, "packaged");
+  const checkout = join(folder, "checkout");
   await createBuildContext(packaged, parts);
   await createBuildContext(checkout);
   assert.equal(contentKey([packaged], []), contentKey([checkout], []));

@@ -101,7 +101,8 @@ test("the addon loads from the folder that is sent to systemd hosts", async () =
 });
 
 test("the addon loads after npm has packed and installed a package with the layout of the kit", async () => {
-  const [kit, project] = [join(folder, "kit"), join(folder, "project")];
+  const kit = join(folder, "kit");
+  const project = join(folder, "project");
   const optionalDependencies = { "@quorumkit/node-runtime": "file:dist/kit/runtime" };
   writeFiles(kit, {
     "package.json": JSON.stringify({ name: "kit", version: "1.0.0", files: ["dist/kit"], optionalDependencies }),

@@ -2,7 +2,8 @@ import type { CasesOf, RuleCases } from "../case.ts";
 
 export const regionCases: CasesOf<"regions"> = ({ node, metrics: { node: metrics } }) => {
   const second = (metric: string) => node(metric, { instance: "orders-2" });
-  const [alive, witnessed] = [node(metrics.regionPrimaryAlive), node(metrics.regionWitnessed)];
+  const alive = node(metrics.regionPrimaryAlive);
+  const witnessed = node(metrics.regionWitnessed);
   const witness = "https://witness.eu.example.com";
   const witnessUp = (labels = {}) => node(metrics.regionWitnessUp, { witness, ...labels });
   const alone = node(metrics.regionPrimaryAlone);

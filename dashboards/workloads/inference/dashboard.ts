@@ -8,7 +8,8 @@ import { rejectionRow } from "./rejections.ts";
 import { replicasRow, serversRow } from "./model-servers.ts";
 
 /** The alert thresholds from alerts/workloads/inference/requests.ts. */
-const [maxErrorRatio, maxQueueUsage] = [0.05, 0.8];
+const maxErrorRatio = 0.05;
+const maxQueueUsage = 0.8;
 
 /** The p99 latency that the gateway itself may add. */
 const maxOverheadSeconds = 0.025;

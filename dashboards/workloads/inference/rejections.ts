@@ -5,7 +5,8 @@ import { counterBreakdown, orZero, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom } from "../../kit/thresholds.ts";
 
 /** The alert thresholds from alerts/workloads/inference/requests.ts. */
-const [maxRejectedRatio, maxAbortedRatio] = [0.01, 0.01];
+const maxRejectedRatio = 0.01;
+const maxAbortedRatio = 0.01;
 
 export function rejectionRow({ metrics: { inference }, select: { nodes } }: DashboardContext): Row {
   const all = sum(rate(nodes(inference.requests)));

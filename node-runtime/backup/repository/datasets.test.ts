@@ -8,7 +8,8 @@ import { encodeRecord } from "./record.ts";
 import { DatasetFixture, readFiles, writeFiles } from "./testing/dataset-fixture.ts";
 
 async function restore(t: TestContext, fixture: DatasetFixture, request: Partial<RestoreRequest> = {}) {
-  const [repository, target] = [fixture.open([]), folderFor(t)];
+  const repository = fixture.open([]);
+  const target = folderFor(t);
   await repository.restoreDatasets(await repository.find({ backupId: "latest", ...request }), (name) =>
     join(target, name),
   );
@@ -118,7 +119,8 @@ test("files are stored in parallel, and a running backup is not a problem", asyn
   await writeFiles(fixture.data, files);
   const { repository } = fixture;
   const { objectStore } = repository.context;
-  const [saturated, released] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
+  const saturated = Promise.withResolvers<undefined>();
+  const released = Promise.withResolvers<undefined>();
   const put = objectStore.put.bind(objectStore);
   let uploads = 0;
   objectStore.put = async (name, content) => {

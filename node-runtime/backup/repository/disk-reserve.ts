@@ -32,7 +32,8 @@ export class DiskReserve {
   async #grant(bytes: number): Promise<number> {
     if (this.#dataDirectory === undefined || !(await isSameDisk(this.#folder, this.#dataDirectory))) return Infinity;
     const { bavail, bsize, blocks } = await statfs(this.#folder);
-    const [free, reserved] = [bavail * bsize, Math.min(maxReservedBytes, blocks * bsize * reservedFraction)];
+    const free = bavail * bsize;
+    const reserved = Math.min(maxReservedBytes, blocks * bsize * reservedFraction);
     if (free - reserved >= bytes) return Math.min(free - reserved, Math.max(stepBytes, bytes));
     throw new BackupError(
       "backup-storage-full",

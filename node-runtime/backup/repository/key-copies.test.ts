@@ -22,7 +22,8 @@ const at = new Date("2026-11-21T12:00:00Z");
 
 test("a recovery key opens the backups without the password while the config lists its recipient", async (t) => {
   const path = folderFor(t);
-  const [safe, other] = [await createKeyPair(t), await createKeyPair(t)];
+  const safe = await createKeyPair(t);
+  const other = await createKeyPair(t);
   const settingsFor = (recipient: string) => folderSettings(path, { storage: { recoveryRecipients: [recipient] } });
   const openWith = (identity: Identity) =>
     openRepository({ ...folderSettings(path), password: undefined, identity, create: false });

@@ -70,7 +70,8 @@ async function decrypts({ context: { objectStore, cipher } }: BackupRepository, 
 }
 
 test("the old key decrypts nothing that is written after a rotation, and all backups restore", async (t) => {
-  const [path, directory] = [folderFor(t), folderFor(t)];
+  const path = folderFor(t);
+  const directory = folderFor(t);
   const datasets = { directory, names: ["blobs"] };
   const listObjects = async (): Promise<string[]> => Object.keys(await readFiles(join(path, "orders")));
   await writeFiles(directory, { "blobs/before": "1" });
@@ -89,7 +90,8 @@ test("the old key decrypts nothing that is written after a rotation, and all bac
 
   const reader = await openRepository(folderSettings(path, { password: "new", create: false }));
   for (const revision of [10, 11, 12]) {
-    const [point, target] = [await reader.find({ backupId: "latest", revision }), folderFor(t)];
+    const point = await reader.find({ backupId: "latest", revision });
+    const target = folderFor(t);
     assert.deepEqual(await allEntries((await reader.open(point)).entries()), [{ key: "kv/a", value: `${revision}` }]);
     await reader.restoreDatasets(point, () => target);
     assert.deepEqual(await readFiles(target), revision === 10 ? { before: "1" } : { before: "1", after: "2" });
@@ -121,7 +123,8 @@ test("nodes that rotate at once agree on the key, and a password that is used ag
 });
 
 test("the next writer completes a rotation that crashed, even if it never had the old password", async (t) => {
-  const [path, snapshot] = [folderFor(t), folderFor(t)];
+  const path = folderFor(t);
+  const snapshot = folderFor(t);
   const key = await generateX25519Identity();
   const storage = { recoveryRecipients: [await identityToRecipient(key)] };
   await openRepository(folderSettings(path, { password: "old", storage }));

@@ -76,7 +76,8 @@ test("without a key, opening skips an archived record, and creates no key if all
 test("an unreadable file in a directory is a problem of its backup, which does not count as unfinished", async (t) => {
   const path = folderFor(t);
   const repository = await openRepository(folderSettings(path, { storage: { encryption: false } }));
-  const [older, newer] = [await backUp(repository, 1), await backUp(repository, 2)];
+  const older = await backUp(repository, 1);
+  const newer = await backUp(repository, 2);
   const record = join(path, "orders", "full", `${older.id}.json`);
   // A symlink loop fails for root too, unlike a missing permission.
   await rm(record);

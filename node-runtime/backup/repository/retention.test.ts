@@ -186,7 +186,8 @@ function chainAt(backups: readonly BackupRecord[], at: Date): string[] | undefin
 
 test("removes an unfinished backup once it can no longer be in progress", () => {
   const problem = (id: string, code: "backup-unfinished" | "backup-damaged") => ({ id, code, reason: "" });
-  const [old, young] = ["delta-20261120T120000Z-7-00ff", "delta-20261121T120000Z-9-00ff"];
+  const old = "delta-20261120T120000Z-7-00ff";
+  const young = "delta-20261121T120000Z-9-00ff";
   const problems = [
     problem(old, "backup-unfinished"),
     problem(young, "backup-unfinished"),

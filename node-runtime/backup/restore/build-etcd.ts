@@ -131,7 +131,8 @@ export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise
   const binary = await locateEtcd(config.consensus.binary);
   const etcdutl = locateEtcdutl(binary.path);
   const work = join(directory, "founding");
-  const [filledDirectory, filledSnapshot] = [join(work, "filled"), join(work, "filled.db")];
+  const filledDirectory = join(work, "filled");
+  const filledSnapshot = join(work, "filled.db");
   await mkdir(filledDirectory, { recursive: true, mode: 0o700 });
   await restoreSnapshot({
     etcdutl,
@@ -185,7 +186,8 @@ async function* toBatches(entries: AsyncIterable<readonly StateEntry[]>): AsyncG
       const size = Buffer.byteLength(key) + Buffer.byteLength(value);
       if (batch.length === batchOperations || (batch.length > 0 && bytes + size > batchBytes)) {
         yield batch;
-        [batch, bytes] = [[], 0];
+        batch = [];
+        bytes = 0;
       }
       batch.push({ operation: "put", key, value });
       bytes += size;

@@ -59,7 +59,8 @@ export async function addDatasetMoves(
     return names.length;
   };
   for (const { name, kind } of datasets) {
-    const [directory, staged] = [locate(name), stagingDirectory(locate(name))];
+    const directory = locate(name);
+    const staged = stagingDirectory(locate(name));
     const old = join(directory, `.replaced-${journal.at.replace(/[:.]/g, "-")}`);
     const moved = await moveEntries(directory, old);
     await moveEntries(staged, directory);

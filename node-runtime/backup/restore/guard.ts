@@ -94,7 +94,8 @@ export async function requirePeersStopped(config: NodeConfig, joinToken: string 
       ({ outcome }) => outcome.kind === "responded" && outcome.report.state === "member",
     );
     if (running.length === 0) return;
-    const [names, verb] = [running.map(({ id }) => id).join(", "), running.length === 1 ? "runs" : "run"];
+    const names = running.map(({ id }) => id).join(", ");
+    const verb = running.length === 1 ? "runs" : "run";
     throw new BackupError(
       "restore-target-in-use",
       `${names} still ${verb} in the cluster ${config.cluster.name}, and a restore creates a new cluster; ` +

@@ -43,7 +43,8 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   const timer = setTimeout(() => {
     stalled.abort();
   }, timeoutMilliseconds);
-  let [out, errors] = ["", ""];
+  let out = "";
+  let errors = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     out += text;
   });

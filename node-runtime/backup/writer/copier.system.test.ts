@@ -90,7 +90,9 @@ async function corrupt(path: string): Promise<void> {
 test("a corrupted backup and the deltas after it are not copied, and the next full backup is", async (t) => {
   const { open, listCopy, openCopy } = await setUp(t);
   const { primary, full, delta, update } = await open();
-  const [first, intact, corrupted] = [await full(), await delta(), await delta()];
+  const first = await full();
+  const intact = await delta();
+  const corrupted = await delta();
   await delta();
   await corrupt(join(primary.location, objectNames(corrupted.id).content));
   const status = await update();
@@ -179,7 +181,8 @@ test("nothing is written to a copy that has another timeline or a different key"
   await original.full();
   await original.update();
   const list = async (): Promise<string[]> => (await readdir(copyPath, { recursive: true })).sort();
-  const [objects, key] = [await list(), await readFile(join(copyPath, "orders", "key"))];
+  const objects = await list();
+  const key = await readFile(join(copyPath, "orders", "key"));
   await branchTimeline(store, { ancestors: [], backup: null });
   clock.now += day;
   for (const [name, changes, finding] of [

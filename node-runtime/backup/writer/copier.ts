@@ -203,7 +203,8 @@ export class BackupCopy {
   /** Gives the copy the cluster's keyring and password, before any backup that needs them. */
   async #ensureKey(objectStore: ObjectStore, isSameKey: boolean, { problems }: BackupListing): Promise<void> {
     const { settings, primary, store, writer } = this.#options;
-    const [{ keyring }, { password, formerPasswords = [] }] = [primary.context, settings];
+    const { keyring } = primary.context;
+    const { password, formerPasswords = [] } = settings;
     if (keyring === undefined || password === undefined) return;
     const before = await readStoredKey(objectStore);
     if (before !== undefined && this.#storedKey?.equals(before) === true) return;

@@ -31,7 +31,8 @@ function sharedLocation(t: TestContext) {
 
 test("a copy of a cluster cannot claim the original's backup location", async (t) => {
   const { clock, cluster } = sharedLocation(t);
-  const [original, copy] = [await cluster(), await cluster()];
+  const original = await cluster();
+  const copy = await cluster();
   const ownership = original();
   await ownership.claim();
   clock.now += 20 * second;
@@ -55,7 +56,8 @@ test("a copy of a cluster cannot claim the original's backup location", async (t
 
 test("a restored cluster claims the location once the original is gone, and then locks the original out", async (t) => {
   const { clock, cluster } = sharedLocation(t);
-  const [original, restored] = [await cluster(), await cluster()];
+  const original = await cluster();
+  const restored = await cluster();
   const old = original();
   await old.claim();
   clock.now += 91 * second;

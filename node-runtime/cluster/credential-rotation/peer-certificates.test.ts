@@ -117,7 +117,9 @@ test("a member removed while it was down presents the new certificate once the o
   const { use, old, next, open } = await createCertificateFiles(t);
   const { shows } = (await open()).inUse;
   await use(next);
-  const [before, after, gone] = [await startFakeMember(t, old), await startFakeMember(t, next), "https://127.0.0.1:1"];
+  const before = await startFakeMember(t, old);
+  const after = await startFakeMember(t, next);
+  const gone = "https://127.0.0.1:1";
   assert.equal((await open({ isKnown: true, members: [gone] })).inUse.shows, shows);
   assert.equal((await open({ isKnown: true, members: [before, after, gone] })).inUse.shows, shows);
   const late = await open({ isKnown: true, members: [after, gone] });

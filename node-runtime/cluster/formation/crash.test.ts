@@ -27,7 +27,9 @@ async function stopAfter(t: TestContext, step: Step) {
     const others = all.filter((endpoint) => endpoint !== own);
     return startNode(t, createTestConfig(own, others, directories[index] ?? ""));
   };
-  const [first, second, third] = [await start(0), await start(1), await start(2)];
+  const first = await start(0);
+  const second = await start(1);
+  const third = await start(2);
   // The second node responds but has not agreed yet.
   second.formation.setFromDisk({ kind: "fresh" });
   const forming = [first, second].map((node) => ({ node, done: undefined as Promise<unknown> | undefined }));

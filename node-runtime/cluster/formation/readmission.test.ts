@@ -20,7 +20,8 @@ async function createMemberDirectory(
   t: TestContext,
   { removedAt, admission }: { removedAt: string | null; admission?: string },
 ): Promise<{ data: string; file: string }> {
-  const [data, config] = [await createTestDirectory(t), await createTestDirectory(t)];
+  const data = await createTestDirectory(t);
+  const config = await createTestDirectory(t);
   const start = { initialCluster: [], state: "new" } as const;
   await writeFormation(data, { ...names, formationId: "f", start, at: bootstrapped });
   await writeMember(data, { ...names, clusterId: "7", memberId: "17", origin: "founded", at: bootstrapped, removedAt });

@@ -55,7 +55,8 @@ test("falls back to formation.json without member.json, and fails if both are mi
 });
 
 test("detects a WAL in a separate directory", async (t) => {
-  const [dataDir, walDir] = [await createTestDirectory(t), await createTestDirectory(t)];
+  const dataDir = await createTestDirectory(t);
+  const walDir = await createTestDirectory(t);
   await writeFormation(dataDir, formation);
   assert.equal((await readLocalData({ dataDir, walDir })).kind, "prepared");
   await mkdir(join(walDir, "etcd"));

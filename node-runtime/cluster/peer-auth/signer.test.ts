@@ -102,7 +102,8 @@ test("a signature is valid for one request only", async () => {
 });
 
 test("accepts a response only for its own request", async () => {
-  const [requester, responder] = [createSigner("node-1"), createSigner("node-2")];
+  const requester = createSigner("node-1");
+  const responder = createSigner("node-2");
   const signature = await responder.signResponse("request-1", 200, "{}");
   const good = { requestId: "request-1", status: 200, body: "{}" };
   assert.deepEqual(await requester.verifyResponse(signature, good), { nodeId: "node-2", time: epoch });
@@ -116,11 +117,9 @@ test("accepts a response only for its own request", async () => {
 
 test("accepts both tokens during a rotation, and signs a response with its request's token", async () => {
   const next = token.toUpperCase();
-  const [both, before, after] = [
-    createSigner("node-1"),
-    createSigner("node-2"),
-    createSigner("node-3", { secret: next }),
-  ];
+  const both = createSigner("node-1");
+  const before = createSigner("node-2");
+  const after = createSigner("node-3", { secret: next });
   both.useTokens([next, token]);
   for (const other of [before, after]) {
     const { signature, requestId } = await other.signRequest(parts);

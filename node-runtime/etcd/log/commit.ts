@@ -45,7 +45,8 @@ async function readTail(path: string): Promise<LogTail> {
   for await (const { type, crc, data, end } of readRecords(path)) {
     if (type === recordTypes.state) tail.state = Uint8Array.from(data);
     if (type === recordTypes.entry) tail.index = findField(data, 3)?.value;
-    [tail.at, tail.crc] = [end, crc];
+    tail.at = end;
+    tail.crc = crc;
   }
   return tail;
 }

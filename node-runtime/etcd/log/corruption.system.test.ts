@@ -176,7 +176,8 @@ test("WAL tail corruption", async (context) => {
     }
     // A disk may keep the last sectors of a large write and lose the earlier ones.
     const large = frames.findLastIndex((at, index) => (frames[index + 1] ?? used) - at > 2_000);
-    const [from, to] = [frames[large] ?? 0, frames[large + 2] ?? 0];
+    const from = frames[large] ?? 0;
+    const to = frames[large + 2] ?? 0;
     const lost = Math.ceil(from / sector) * sector;
     const copy = corruptCopy(bytes, (each) => {
       each.fill(0, to);

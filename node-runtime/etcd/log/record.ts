@@ -218,6 +218,7 @@ export async function* readRecords(path: string): AsyncGenerator<LogRecord & { e
     const { record, end } = framed;
     if (record.type !== recordTypes.checksum && crc32c(record.data, checksum) !== record.crc) return;
     yield { ...record, end };
-    [offset, checksum] = [end, record.crc];
+    offset = end;
+    checksum = record.crc;
   }
 }

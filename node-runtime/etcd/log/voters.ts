@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { findField, parseFields, readNumber, readRecords, recordTypes, selectLogFiles } from "./record.ts";
 
 /** Values of raftpb.EntryType and raftpb.ConfChangeType. The promotion of a learner is an `addNode` too. */
-const [confChangeEntry, addNode, removeNode] = [1, 0, 1];
+const confChangeEntry = 1;
+const addNode = 0;
+const removeNode = 1;
 
 /** Counts the voters of the newest snapshot, with the changes after it. etcd keeps the log from that snapshot on. */
 export async function countLoggedVoters(directory: string): Promise<number> {

@@ -119,7 +119,8 @@ export class Detection {
     this.#pruneOutcomes();
     const count = (kind: PredictionOutcome["kind"]): number =>
       this.#outcomes.filter(({ outcome }) => outcome.kind === kind).length;
-    const [confirmed, falseAlarms] = [count("confirmed"), count("false-alarm")];
+    const confirmed = count("confirmed");
+    const falseAlarms = count("false-alarm");
     return {
       predictions: this.#round?.predictions ?? [],
       suspicions: this.#suspicions.current(),

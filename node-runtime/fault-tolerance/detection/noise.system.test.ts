@@ -67,7 +67,8 @@ test("noise raises an alarm in at most 1 of 1000 rounds", () => {
       for (let seed = 0; seed < 20; seed += 1) {
         const random = new Random(seed);
         const { limit } = signalLimits[signal];
-        const [level, spread] = [limit * (0.1 + 0.4 * random.number()), limit * 0.08 * random.number()];
+        const level = limit * (0.1 + 0.4 * random.number());
+        const spread = limit * 0.08 * random.number();
         const values = Array.from({ length: 600 }, () => Math.max(0, level + spread * normal(random)));
         const { predictions, rounds } = predict(settings, signal, values);
         alarms += predictions.length;

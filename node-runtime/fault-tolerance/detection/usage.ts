@@ -12,7 +12,8 @@ export const cores = availableParallelism();
 export function parseCpuTime(stat: string): number | null {
   // The process name in parentheses may contain anything. The relevant fields follow it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  const [user, system] = [Number(fields[11]), Number(fields[12])];
+  const user = Number(fields[11]);
+  const system = Number(fields[12]);
   return fields.length < 13 || Number.isNaN(user + system) ? null : ((user + system) * 1000) / ticksPerSecond;
 }
 

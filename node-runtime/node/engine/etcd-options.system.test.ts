@@ -15,7 +15,8 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
   const setup = await createNodeSetup();
   const files = await writeCertificate(await createTestCa(), join(setup.directory, "tls"), "etcd", "127.0.0.1");
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const [url, peerUrl] = [`https://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
+  const url = `https://127.0.0.1:${clientPort}`;
+  const peerUrl = `http://127.0.0.1:${peerPort}`;
   const etcd = spawn(
     (await locateEtcd(undefined)).path,
     [

@@ -19,7 +19,8 @@ for (const protocol of ["http", "https"] as const) {
     const directory = await mkdtemp(join(tmpdir(), "quorumkit-agents-"));
     t.after(() => rm(directory, { recursive: true }));
     const { certFile, keyFile } = await writeTestCertificate(directory);
-    const [cert, key] = [await readFile(certFile), await readFile(keyFile)];
+    const cert = await readFile(certFile);
+    const key = await readFile(keyFile);
     const bodies = [randomBytes(4 * mebibyte), randomBytes(4 * mebibyte)];
     const respond: RequestListener = ({ url = "" }, response) => void response.end(bodies[Number(url.slice(1))]);
     const server = protocol === "http" ? http.createServer(respond) : https.createServer({ cert, key }, respond);

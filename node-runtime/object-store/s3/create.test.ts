@@ -35,7 +35,8 @@ for (const [behavior, intercept] of Object.entries(services)) {
 
 test("a writer does not overwrite the key while a slow writer holds the lock", async (t) => {
   const s3 = await MockS3.start(t);
-  const [slow, fast] = [await s3.objectStore(), await s3.objectStore()];
+  const slow = await s3.objectStore();
+  const fast = await s3.objectStore();
   const backedOff = Promise.withResolvers<undefined>();
   let second: Promise<boolean> | undefined;
   s3.intercept = async (request) => {

@@ -28,7 +28,8 @@ test("a membership overrides proofs, and an empty one is ignored", () => {
 
 test("whenTrusted resolves on trust and rejects on disconnect", async () => {
   const trust = new Trust({ allowed: [], members: undefined, hasToken: true });
-  const [first, second] = [trust.whenTrusted("peer-1"), trust.whenTrusted("peer-2")];
+  const first = trust.whenTrusted("peer-1");
+  const second = trust.whenTrusted("peer-2");
   trust.forget("peer-2");
   await assert.rejects(second, /the connection was closed/);
   trust.setMembers([member]);

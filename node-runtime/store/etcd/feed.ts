@@ -42,7 +42,10 @@ async function loadAll(client: EtcdClient, maximumBytes: number): Promise<KeySna
   let limit = firstPageKeys;
   for (let key = allKeys.key; ;) {
     const page = await client.range({ key, range_end: allKeys.range_end, limit, revision, serializable: true });
-    if (revision === 0) [revision, keys] = [Number(page.header.revision), Number(page.count)];
+    if (revision === 0) {
+      revision = Number(page.header.revision);
+      keys = Number(page.count);
+    }
     for (const kv of page.kvs) {
       const entry = toEntry(kv);
       bytes += entryBytes(entry);

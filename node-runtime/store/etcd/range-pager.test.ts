@@ -16,7 +16,8 @@ function start(size: number) {
     Array.from({ length: size }, (_, index) => createEntry(formatKey(index))),
   );
   const pages = new RangePager();
-  let [scanned, calls] = [0, 0];
+  let scanned = 0;
+  let calls = 0;
   const read = (interval: KeyInterval, shape: RangeShape) => {
     const count = state.range(interval, {}).entries.length;
     scanned += count;
@@ -85,7 +86,8 @@ test("does not narrow a small range", async () => {
 });
 
 test("paging through a large range scans each key a few times, in either order", async () => {
-  const [size, limit] = [20_000, 37];
+  const size = 20_000;
+  const limit = 37;
   for (const order of ["ascending", "descending"] as const) {
     const { cost } = start(size);
     let scanned = 0;

@@ -48,7 +48,8 @@ function narrowToPrefix({ start, end }: KeyInterval, { order }: RangeShape, leng
 }
 
 function countCommonCharacters({ entries }: RangeResult): number {
-  const [first = "", last = ""] = [entries[0]?.key, entries.at(-1)?.key];
+  const first = entries[0]?.key ?? "";
+  const last = entries.at(-1)?.key ?? "";
   let length = 0;
   while (length < first.length && first[length] === last[length]) length += 1;
   return length;

@@ -87,7 +87,10 @@ export class SizeLimit {
   }
 
   #reserve(view: MemberView, bytes: number): boolean {
-    if (view !== this.#view) [this.#view, this.#unmeasuredBytes] = [view, this.#inFlightBytes];
+    if (view !== this.#view) {
+      this.#view = view;
+      this.#unmeasuredBytes = this.#inFlightBytes;
+    }
     const budget = (view.quotaBytes - view.sizeInUseBytes) * burstShare;
     if (this.#unmeasuredBytes > 0 && this.#unmeasuredBytes + bytes > budget) return false;
     this.#unmeasuredBytes += bytes;

@@ -27,7 +27,8 @@ test("resolves a compact revision query while a concurrent query is in progress"
     },
   };
   const probe = new CompactionProbe(client as unknown as EtcdClient, 1_000);
-  const [first, second] = [probe.compactRevision(), probe.compactRevision()];
+  const first = probe.compactRevision();
+  const second = probe.compactRevision();
   reads[0]?.();
   assert.equal(await first, compacted);
   reads[1]?.();

@@ -17,7 +17,8 @@ export async function writeTestCertificate(
   directory: string,
   { name = "localhost", days = 30, usage }: { name?: string; days?: number; usage?: string } = {},
 ): Promise<TestCertificate> {
-  const [certFile, keyFile] = [join(directory, "node.crt"), join(directory, "node.key")];
+  const certFile = join(directory, "node.crt");
+  const keyFile = join(directory, "node.key");
   await promisify(execFile)("openssl", [
     ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", String(days)],
     ...["-subj", `/CN=${name}`, "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1"],

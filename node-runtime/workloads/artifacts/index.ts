@@ -123,13 +123,15 @@ export function createArtifactsWorkload(context: WorkloadContext, BucketClass: t
   const uploads = new Uploads({ ...base, links, storageQuotas, admission: new Admission(base) });
   const pushes = new PushLeases(base);
   const parts = { ...base, links, uploads, pushes, storageQuotas };
-  const [sweeper, downloads] = [new Sweeper(base), new DownloadLeases(base)];
+  const sweeper = new Sweeper(base);
+  const downloads = new DownloadLeases(base);
   const collector = new Collector({ ...parts, sweeper, downloads });
   const scrubber = directory && new Scrubber({ ...base, directory, peers, repairer });
   const orphans = directory && new OrphanCollector(base, directory);
   const monitor = new Monitor({ ...parts, cache, scrubber, sweeper, checkBucket }, context.metrics);
   const stopping = new AbortController();
-  const [catalog, tokens] = [new Catalog(parts), new Tokens(base)];
+  const catalog = new Catalog(parts);
+  const tokens = new Tokens(base);
   const mirror = new Mirror({ ...parts, catalog, stopping: stopping.signal });
   const loops: Loop[] = [];
 

@@ -32,7 +32,8 @@ async function open(t: TestContext) {
       ]),
     });
   }
-  const [ranges, gets] = [t.mock.method(store, "range").mock, t.mock.method(store, "get").mock];
+  const ranges = t.mock.method(store, "range").mock;
+  const gets = t.mock.method(store, "get").mock;
   /** Returns the number of records that were read since the previous call. */
   const countReads = async () => {
     let count = gets.callCount();
@@ -56,7 +57,8 @@ test("a lookup sees every earlier change, during the first scan and after the wa
   const random = new Random(testSeed);
   for (let step = 0; step < 60; step += 1) {
     if (step === 50) await stopFollowing();
-    const [key, digest] = [keys.tag("a", `t${random.below(10)}`), `d${random.below(3)}`];
+    const key = keys.tag("a", `t${random.below(10)}`);
+    const digest = `d${random.below(3)}`;
     const change = random.below(4) === 0 ? remove(key) : put(key, { digest, version: 0 });
     await Promise.all([findTags(digest), store.txn({ then: [change] })]);
     const found = await findTags(digest);
@@ -85,7 +87,8 @@ test("downloads share a memory budget, which those that end early give back", as
   const size = 1024 * 1024;
   const blocks = Array.from({ length: 20 }, () => ({ id: "b", hash: "0".repeat(64), size, mac: Buffer.alloc(32) }));
   await store.txn({ then: [{ operation: "put", key: keys.blockList("b", 0), value: encodeBlockList(blocks) }] });
-  let [held, most] = [0, 0];
+  let held = 0;
+  let most = 0;
   const read = () => Promise.resolve(Buffer.alloc(1, (most = Math.max(most, (held += 1)))));
   const content = new Content({ readStored: read } as never, 3 * size);
   const download = async (count: number) => {

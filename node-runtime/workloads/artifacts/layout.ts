@@ -217,7 +217,9 @@ export interface StorageRecord {
 /** A key whose value is the JSON of a `Value`. */
 export type Key<Value> = string & { readonly value?: Value };
 
-const [names, content, local] = ["artifacts/names/", "artifacts/content/", "artifacts/local/"];
+const names = "artifacts/names/";
+const content = "artifacts/content/";
+const local = "artifacts/local/";
 
 /** Without the last argument, each function returns a prefix. */
 export const keys = {

@@ -40,7 +40,8 @@ async function* readPages(
   const last = getPrefixEnd(base + prefix) ?? "";
   let position = base + (after === "" || after < prefix ? prefix : `${after}\0`);
   for (const range of ranges.sort((left, right) => compareKeys(left.start, right.start))) {
-    const [start, end] = [range.start > position ? range.start : position, range.end < last ? range.end : last];
+    const start = range.start > position ? range.start : position;
+    const end = range.end < last ? range.end : last;
     if (start >= end) continue;
     yield* pagesBetween(store, start, end);
     position = end;
@@ -54,10 +55,12 @@ export async function list<Value>(
 ): Promise<Listing<Value>> {
   const { after = "", limit, filter } = options;
   const items = new Map<string, Value>();
-  let [characters, last] = [0, after];
+  let characters = 0;
+  let last = after;
   for await (const { entries } of readPages(store, base, options)) {
     for (const entry of entries) {
-      const [suffix, { value }] = [entry.key.slice(base.length), decode<Value>(entry)];
+      const suffix = entry.key.slice(base.length);
+      const { value } = decode<Value>(entry);
       if (filter?.(suffix, value) === false) continue;
       if (items.size === limit || characters > maxPageCharacters) return { items, next: limit === 0 ? null : last };
       items.set((last = suffix), value);

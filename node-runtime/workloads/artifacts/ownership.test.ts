@@ -30,7 +30,9 @@ function shareBucket(t: TestContext) {
 
 test("only the cluster that was never restored deletes the blobs of an earlier release", async (t) => {
   const start = shareBucket(t);
-  const [source, clone, id] = [await start(false), await start(true), createId("public")];
+  const source = await start(false);
+  const clone = await start(true);
+  const id = createId("public");
   assert.deepEqual([await source.ownership.mayDelete(id), await clone.ownership.mayDelete(id)], [true, false]);
 });
 
@@ -39,11 +41,9 @@ test("ownership survives a restart and extends to standby regions, but not to a 
   const owner = await start(true);
   await owner.ownership.adopt();
   const id = await owner.ownership.createId("public");
-  const [standby, restoredStandby, clone] = [
-    await start(false, owner),
-    await start(true, owner),
-    await start(true, owner),
-  ];
+  const standby = await start(false, owner);
+  const restoredStandby = await start(true, owner);
+  const clone = await start(true, owner);
   await restoredStandby.ownership.followPrimary();
   const verdicts = [owner, standby, restoredStandby, clone].map(({ restart }) => restart().mayDelete(id));
   assert.deepEqual(await Promise.all(verdicts), [true, true, true, false]);

@@ -28,10 +28,8 @@ export class UrlSigner {
   /** @throws ApiProblem, StoreError */
   async verify(store: Reader, grant: Grant, signature: string): Promise<void> {
     const key = (await read(store, keys.signingKey))?.value;
-    const [expected, given] = [
-      Buffer.from(key === undefined ? "" : computeSignature(key, grant)),
-      Buffer.from(signature),
-    ];
+    const expected = Buffer.from(key === undefined ? "" : computeSignature(key, grant));
+    const given = Buffer.from(signature);
     if (key === undefined || expected.length !== given.length || !timingSafeEqual(expected, given)) {
       throw new ApiProblem("forbidden", "the signature of the URL is not valid");
     }

@@ -10,7 +10,8 @@ test("a change outlasts another node's long queue for the same lock", async (t) 
   const store = await openTestStore(t);
   // No backoff.
   t.mock.method(Math, "random", () => 0);
-  const [here, other] = [new RepositoryLocks(store), new RepositoryLocks(store)];
+  const here = new RepositoryLocks(store);
+  const other = new RepositoryLocks(store);
   let attempts = 0;
   await here.update("app", async (commit) => {
     if ((attempts += 1) <= 50) await other.update("app", (commitFirst) => commitFirst([]));

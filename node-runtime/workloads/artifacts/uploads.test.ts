@@ -7,7 +7,8 @@ import { Uploads } from "./uploads.ts";
 
 /** Pauses the next request after it has read its upload's record. */
 function pauseNextRequest(t: TestContext): { paused: Promise<unknown>; resume: () => void } {
-  const [paused, resumed] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
+  const paused = Promise.withResolvers<undefined>();
+  const resumed = Promise.withResolvers<undefined>();
   const find = t.mock.method(Uploads.prototype, "find", async function (this: Uploads, name: string, id: string) {
     find.mock.restore();
     const upload = await this.find(name, id);
@@ -21,7 +22,8 @@ function pauseNextRequest(t: TestContext): { paused: Promise<unknown>; resume: (
 for (const rest of [randomBytes(100), Buffer.alloc(0)]) {
   test(`an abandoned request that claims the upload late does not fail a later one with ${rest.length} bytes`, async (t) => {
     const { client, skipHours } = await startClockedNode(t);
-    const [path, first] = [await client.startUpload("app"), randomBytes(100)];
+    const path = await client.startUpload("app");
+    const first = randomBytes(100);
     const digest = digestOf(Buffer.concat([first, rest]));
     await client.expect(202, "PATCH", path, first);
 

@@ -98,7 +98,8 @@ export class Uploads {
     (await this.#countIfFull(admission.reserve(length)))[Symbol.dispose]();
     await using quota = await storageQuotas.reserve(repository);
     quota.grow(length);
-    const [id, epoch] = [await ownership.createId(dataClass), await ensureRandom(store, keys.epoch)];
+    const id = await ownership.createId(dataClass);
+    const epoch = await ensureRandom(store, keys.epoch);
     const record = { repository, epoch, size: 0, touchedAt: now(), requestedAt: now() };
     const { revision } = await store.txn({ then: [put(keys.upload(id), record)] });
     return { ...record, id, revision, isClaimed: true };
@@ -285,7 +286,9 @@ export class Uploads {
     const writer = new BlockWriter(upload.id, blocks, settings().blockSize);
     const interval = Math.min(checkpointMilliseconds, settings().collection.uploadTtl / 4);
     const start = upload.size;
-    let [received, listed, checkpointAt] = [start, start, performance.now()];
+    let received = start;
+    let listed = start;
+    let checkpointAt = performance.now();
     const checkpoint = async (advances: boolean): Promise<void> => {
       const stored = writer.stored.splice(0);
       const list: Operation = {

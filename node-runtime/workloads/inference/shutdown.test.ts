@@ -9,7 +9,9 @@ const message = "the node is shutting down, and the request did not finish in ti
 const ollamaError = JSON.stringify({ error: message });
 const openAiError = (code: string): string =>
   JSON.stringify({ error: { message, type: "server_error", param: null, code } });
-const [token, event, progress] = ['{"done":false}\n', 'data: {"choices":[]}\n\n', '{"status":"working"}\n'];
+const token = '{"done":false}\n';
+const event = 'data: {"choices":[]}\n\n';
+const progress = '{"status":"working"}\n';
 const messages = [{ role: "user", content: "hi" }];
 
 /** The backend sends `sent`, if there is any, and then hangs. */

@@ -18,7 +18,8 @@ test("worker and submitter keys can each do only their own part", async (t) => {
     t,
     ["worker", "submitter"].map((name) => ({ name, permissions: [name] })),
   );
-  const [worker, submitter] = [as("worker"), as("submitter")];
+  const worker = as("worker");
+  const submitter = as("submitter");
   assert.equal((await worker("POST", "tasks", { type: "build" })).status, 403);
   const submitted = await submitter("POST", "tasks", { type: "build" });
   assert.equal(submitted.status, 201);
@@ -52,9 +53,11 @@ test("a key scoped to some task types cannot access other types", async (t) => {
     { name: "builder", permissions, task_types: ["build", "test"] },
   ];
   const as = await nodeWithKeys(t, api_keys);
-  const [all, builder] = [as("all"), as("builder")];
+  const all = as("all");
+  const builder = as("builder");
   const submit = async (type: string) => String((await all("POST", "tasks", { type })).body["id"]);
-  const [deploy, build] = [await submit("deploy"), await submit("build")];
+  const deploy = await submit("deploy");
+  const build = await submit("build");
   const getIds = ({ body }: Awaited<ReturnType<Send>>) => (body["tasks"] as { id: string }[]).map(({ id }) => id);
 
   const rejected = await builder("POST", "tasks", { type: "deploy" });

@@ -10,7 +10,8 @@ export const followUpRead = { consistency: "stale" } as const satisfies ReadOpti
  */
 export async function readKeysByRange(store: Store, keys: readonly string[]): Promise<(Entry | null)[]> {
   const sorted = keys.toSorted();
-  const [first, last] = [sorted.at(0), sorted.at(-1)];
+  const first = sorted.at(0);
+  const last = sorted.at(-1);
   if (first === undefined || last === undefined) return [];
   const { entries } = await store.range({ start: first, end: `${last}\u0000`, ...followUpRead });
   const found = new Map(entries.map((entry) => [entry.key, entry]));

@@ -22,7 +22,10 @@ export class RecentTasks {
     const { id, status, payload, error } = located.task;
     this.#take(id);
     if (isFinal(status) || status === "scheduled" || payload.length > maxPayloadLength || error !== null) return;
-    if (this.#newer.size >= maxTasks) [this.#older, this.#newer] = [this.#newer, new Map<string, LocatedTask>()];
+    if (this.#newer.size >= maxTasks) {
+      this.#older = this.#newer;
+      this.#newer = new Map<string, LocatedTask>();
+    }
     // A substring would keep its whole request body in memory.
     this.#newer.set(id, {
       ...located,

@@ -59,7 +59,8 @@ describe("a new task", { timeout: 120_000 }, () => {
 
   it("goes to an earlier worker for all types before a later one for its own type", async (test) => {
     const { dispatcher, submit, wait, settled } = await setUp(test);
-    const [any] = [wait([]), wait(["build"])];
+    const any = wait([]);
+    void wait(["build"]);
     assert.ok((await settled()).includes(queuePrefix));
     await submit("build");
     dispatcher.wake(["build"]);
@@ -79,7 +80,8 @@ describe("a new task", { timeout: 120_000 }, () => {
     it(`goes to the next worker if the first one leaves ${when}`, async (test) => {
       const { dispatcher, submit, wait, settled, duringQueueRead } = await setUp(test);
       const gone = new AbortController();
-      const [first, second] = [wait(["build"], gone.signal), wait(["build"])];
+      const first = wait(["build"], gone.signal);
+      const second = wait(["build"]);
       await settled();
       await submit("build");
       dispatcher.wake(["build"]);
@@ -103,7 +105,8 @@ describe("a new task", { timeout: 120_000 }, () => {
 
   it("goes to the next worker if the first one's read fails", async (test) => {
     const { dispatcher, submit, wait, settled, duringQueueRead } = await setUp(test);
-    const [first, second] = [wait(["build"]), wait(["build"])];
+    const first = wait(["build"]);
+    const second = wait(["build"]);
     await settled();
     await submit("build");
     duringQueueRead(() => Promise.reject(new Error("no response")));

@@ -4,7 +4,7 @@ const pageSize = 10_000;
 export async function countListed(
   listPage: (after: string, limit: number) => Promise<readonly { id: string }[]>,
 ): Promise<number> {
-  for (let [count, after] = [0, ""]; ;) {
+  for (let count = 0, after = ""; ;) {
     const page = await listPage(after, pageSize);
     count += page.length;
     if (page.length < pageSize) return count;

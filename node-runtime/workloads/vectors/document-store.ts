@@ -161,7 +161,8 @@ export class DocumentStore {
       const size = Buffer.byteLength(documentKey(uid, change.id)) + Buffer.byteLength(change.value ?? "");
       if (chunk.length === transactionSize || (chunk.length > 0 && bytes + size > transactionBytes)) {
         yield chunk;
-        [chunk, bytes] = [[], 0];
+        chunk = [];
+        bytes = 0;
       }
       chunk.push(change);
       bytes += size;

@@ -26,7 +26,8 @@ test("failures of the embedding endpoint", async (t) => {
   const client = new VectorClient((await startTestNode(t, { system: "grape", vectors: { embedding } })).url);
   await client.post("collections", { name: "default" });
   const write = (query: string, statusOf: typeof getStatus) => {
-    [requests, getStatus] = [[], statusOf];
+    requests = [];
+    getStatus = statusOf;
     const documents = ["A", "B", "C", "D", "E"].map((id) => ({ id, content: id }));
     return client.send("POST", `documents/batch${query}`, { documents });
   };

@@ -69,7 +69,8 @@ test("a document has the terms of every part of it, and matches it as a phrase",
       () => `${words[random.below(words.length)]}${gaps[random.below(gaps.length)]}`,
     );
     const first = random.below(parts.length);
-    const [content, query] = [parts.join(""), parts.slice(first, first + 1 + random.below(5)).join("")];
+    const content = parts.join("");
+    const query = parts.slice(first, first + 1 + random.below(5)).join("");
     const terms = tokenize(content);
     assert.doesNotMatch(terms.join(""), /[\s"]/);
     for (const match of ["all", "phrase"] as const) assert.ok(includesAll(terms, tokenizeQuery(query, match)), query);

@@ -71,8 +71,11 @@ interface Analysis {
 /** @param isBoundary whether to omit the pair whose second word starts at this offset */
 function analyze(folded: string, isBoundary?: (offset: number, pair: string) => boolean): Analysis {
   const analysis: Analysis = { words: [], pairs: [], strings: [] };
-  let [previous, end, wasUnspaced] = ["", 0, false];
-  let [stringStart, parts] = [0, 0];
+  let previous = "";
+  let end = 0;
+  let wasUnspaced = false;
+  let stringStart = 0;
+  let parts = 0;
   const endString = (): void => {
     if (parts > 2 && end - stringStart <= maxExactLength) analysis.strings.push(folded.slice(stringStart, end));
   };

@@ -78,7 +78,8 @@ function getRetention(change: OptionChange): { hasTagRules: boolean; expiresUnta
 export const tagRulesTightened: Trigger = {
   label: "a rule matches more tags or keeps fewer",
   describe: (change) => {
-    const [before, after] = [toList<TagRule>(change.before), toList<TagRule>(change.after)];
+    const before = toList<TagRule>(change.before);
+    const after = toList<TagRule>(change.after);
     const losesTags = (old: TagRule): boolean => {
       const successors = after.filter((rule) => keepsAsMuch(rule, old));
       const isKeptFrom = (rule: TagRule): boolean =>

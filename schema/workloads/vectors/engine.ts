@@ -43,7 +43,8 @@ export const weaviate: ClusterEngineSpec = {
     const host = isLoopback(own) ? own : config.api.host;
     const base = { option: "vectors.weaviate.port", host };
     const raft = { option: "vectors.weaviate.raft_port", host };
-    const [password, nothing] = ["password required, no TLS", "no authentication, no TLS"];
+    const password = "password required, no TLS";
+    const nothing = "no authentication, no TLS";
     return [
       { ...base, name: "http", port: port + portOffsets.http, needs: password },
       // Weaviate has no setting for the bind address of these two.

@@ -61,7 +61,8 @@ export function mergeInventories(inventories: readonly Inventory[]): Inventory {
  */
 export function describeDebian(release: string, packages: readonly DebianPackage[]): Inventory {
   const value = (key: string) => new RegExp(`^${key}="?([^"\\n]*)`, "m").exec(release)?.[1] ?? "";
-  const [id, version] = [value("ID"), value("VERSION_ID")];
+  const id = value("ID");
+  const version = value("VERSION_ID");
   const system: Component = {
     type: "operating-system",
     "bom-ref": `os:${id}-${version}`,

@@ -99,7 +99,8 @@ function computeTag({ id, name, type, resolvedType, repeated }: protobuf.Field):
 function emitWriter({ name, fieldsArray: fields }: protobuf.Type): string {
   const lines = fields.map((field) => {
     const { resolvedType: inner, type } = field;
-    const [tag, member] = [computeTag(field), `message.${field.name}`];
+    const tag = computeTag(field);
+    const member = `message.${field.name}`;
     const write = (value: string): string => {
       if (inner instanceof protobuf.Type) return `writer.message(${tag}, ${value}, write${inner.name})`;
       if (inner !== null) return `writer.integer(${tag}, ${JSON.stringify(inner.values)}[${value}])`;
@@ -118,7 +119,8 @@ function emitWriter({ name, fieldsArray: fields }: protobuf.Type): string {
 function emitReader({ name, fieldsArray: fields }: protobuf.Type): string {
   const start = fields.filter(({ partOf }) => partOf === null).map((field) => `${field.name}: ${emitDefault(field)}`);
   const cases = fields.map((field) => {
-    const [member, value] = [`message.${field.name}`, emitReadValue(field)];
+    const member = `message.${field.name}`;
+    const value = emitReadValue(field);
     return `      case ${computeTag(field)}: ${field.repeated ? `${member}.push(${value})` : `${member} = ${value}`}; break;\n`;
   });
   return `function read${name}(reader: Reader, end: number): types.${name} {

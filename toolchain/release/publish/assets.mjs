@@ -37,7 +37,8 @@ export async function assembleRelease(dist, version, registry, repositoryUrl) {
   rmSync(output, { recursive: true, force: true });
   mkdirSync(output);
   for (const [name, path] of Object.entries(assets)) {
-    const [from, to] = [join(dist, path), join(output, name)];
+    const from = join(dist, path);
+    const to = join(output, name);
     if (name.endsWith(".tar.gz")) execFileSync("tar", ["-czf", to, "-C", dirname(from), basename(from)]);
     else copyFileSync(from, to);
   }

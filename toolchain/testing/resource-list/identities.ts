@@ -18,7 +18,8 @@ function identify(requests: readonly Registration[]): ResourceIdentity[] {
   const found = new Map<string, ResourceIdentity>();
   // Parents are registered before their children.
   for (const request of requests) {
-    const [type, name] = [request.getType(), request.getName()];
+    const type = request.getType();
+    const name = request.getName();
     const parent = found.get(urnToIdentity(request.getParent()));
     const inherited = (childType: string, childName: string) =>
       (parent?.before ?? []).map((old) =>
@@ -27,7 +28,8 @@ function identify(requests: readonly Registration[]): ResourceIdentity[] {
     const aliases = request.getAliasesList().flatMap((alias) => {
       const spec = alias.getSpec();
       if (spec === undefined) return [urnToIdentity(alias.getUrn())];
-      const [oldType, oldName] = [spec.getType() || type, spec.getName() || name];
+      const oldType = spec.getType() || type;
+      const oldName = spec.getName() || name;
       const aliasParent = spec.getNoparent() ? "" : urnToIdentity(spec.getParenturn() || request.getParent());
       return [formatIdentity(aliasParent, oldType, oldName), ...inherited(oldType, oldName)];
     });

@@ -190,7 +190,9 @@ export function getMemberRedundancy(facts: ClusterFacts, id: string): Redundancy
 
 /** Returns the input of the stop rule. A configured member that has not joined lacks its copies too. */
 export function getMemberViews(facts: ClusterFacts): MemberView[] {
-  const [voters, healthy, reachable] = [getVoters(facts), healthyVoters(facts), reachableMembers(facts)];
+  const voters = getVoters(facts);
+  const healthy = healthyVoters(facts);
+  const reachable = reachableMembers(facts);
   return [...new Set([...voters, ...getConfiguredMembers(facts)])].map((id) => ({
     id,
     voter: voters.includes(id),

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { FactsReader } from "./health-facts.ts";
 
 test("ignores commits delayed by a past store outage, but reports persistently slow ones", async () => {
-  let [count, total] = [0, 0];
+  let count = 0;
+  let total = 0;
   const reader = new FactsReader(
     {
       nodeId: "node-1",

@@ -109,7 +109,8 @@ test("RS256 with JWKS: fetches once, refetches for a new key, and does not treat
   const node = await startTestNode(t, overrides);
   const read = async (url: string, token: string) => (await call(url, "/api/v1/kv", bearer(token))).status;
   const claims = { sub: "ada", exp: soon(), roles: ["readonly"] };
-  const [first, second] = [await provider.sign(claims), await provider.sign({ ...claims, sub: "bob" })];
+  const first = await provider.sign(claims);
+  const second = await provider.sign({ ...claims, sub: "bob" });
   assert.deepEqual(
     await Promise.all([read(node.url, first), read(node.url, first), read(node.url, second)]),
     [200, 200, 200],

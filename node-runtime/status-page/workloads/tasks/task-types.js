@@ -76,7 +76,8 @@ function retryAction(type) {
 
 /** @param {string} type */
 async function retryFailed(type) {
-  let [retried, skipped] = [0, 0];
+  let retried = 0;
+  let skipped = 0;
   /** @type {string | undefined} */
   let cursor;
   try {

@@ -47,7 +47,9 @@ byId("search").addEventListener("submit", (event) => {
 
 async function submit() {
   clearDocuments();
-  const [collection, filter, query] = [collectionInput.value.trim(), filterInput.value.trim(), queryInput.value.trim()];
+  const collection = collectionInput.value.trim();
+  const filter = filterInput.value.trim();
+  const query = queryInput.value.trim();
   submitted = { collection, filter };
   if (query === "") return documents.load("/api/v1/documents", submitted);
   const own = latestSearch;

@@ -114,7 +114,8 @@ export class TestCluster {
     const getUrl = (index: number): string => `http://127.0.0.1:${ports[index] ?? 0}`;
     const initial = Array.from({ length: count }, (_, index) => `m${index}=${getUrl(2 * index + 1)}`).join(",");
     const members = Array.from({ length: count }, (_, index) => {
-      const [clientUrl, peerUrl] = [getUrl(2 * index), getUrl(2 * index + 1)];
+      const clientUrl = getUrl(2 * index);
+      const peerUrl = getUrl(2 * index + 1);
       const dataDirectory = join(directory, `m${index}`);
       return new TestMember(`m${index}`, clientUrl, peerUrl, dataDirectory, [
         `--name=m${index}`,

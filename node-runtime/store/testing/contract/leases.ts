@@ -96,7 +96,8 @@ export function describeLeases(open: OpenStore): void {
       open,
       "a put without a lease detaches the key, and a put with a different lease moves it",
       async (store) => {
-        const [first, second] = [await store.grantLease(longTtl), await store.grantLease(longTtl)];
+        const first = await store.grantLease(longTtl);
+        const second = await store.grantLease(longTtl);
         await put(store, "kept", "1", first.id);
         await put(store, "moved", "1", first.id);
         await put(store, "kept", "2");

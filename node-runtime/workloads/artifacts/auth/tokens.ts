@@ -23,7 +23,8 @@ export interface Claims {
 type Sealed = Claims & { readonly expiresAt: number };
 
 const prefix = "maif.v1.";
-const [nonceBytes, tagBytes] = [12, 16];
+const nonceBytes = 12;
+const tagBytes = 16;
 
 export function isToken(text: string): boolean {
   return text.startsWith(prefix);

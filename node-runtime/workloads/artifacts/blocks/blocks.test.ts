@@ -8,7 +8,8 @@ import { Blocks } from "./blocks.ts";
 import { BlockWriter } from "./writer.ts";
 
 function createBlocks(write: BlockStorage["write"]): Blocks {
-  const [storage, metrics] = [{ write } as BlockStorage, createArtifactMetrics(new Metrics(""))];
+  const storage = { write } as BlockStorage;
+  const metrics = createArtifactMetrics(new Metrics(""));
   return new Blocks({ storage, cache: undefined, isCacheNode: false, readOverP2p: undefined, metrics });
 }
 

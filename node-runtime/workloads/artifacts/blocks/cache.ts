@@ -72,7 +72,8 @@ export class BlockCache {
 
   /** Does nothing if there is no space. The caller must not add one block twice at the same time. */
   async add(block: BlockRef, bytes: Buffer): Promise<void> {
-    const [path, usage] = [pathOf(block), diskUsage(bytes.length)];
+    const path = pathOf(block);
+    const usage = diskUsage(bytes.length);
     if (!this.#isLoaded || usage > this.limit || this.#files.has(path)) return;
     try {
       while (this.#bytes + usage > this.limit) if (!(await this.#evictOldest())) return;

@@ -116,7 +116,8 @@ export class Replicas implements BlockStorage {
     const candidates = topology
       .candidates(block.id)
       .filter(({ nodeId }) => !topology.isDraining(nodeId) || nodeId === spare?.nodeId);
-    const [prompt, lagging] = [candidates.filter((node) => !isLagging(node)), candidates.filter(isLagging)];
+    const prompt = candidates.filter((node) => !isLagging(node));
+    const lagging = candidates.filter(isLagging);
     const pending = new Set<string>();
     const failures: unknown[] = [];
     const { promise, resolve, reject } = Promise.withResolvers<undefined>();

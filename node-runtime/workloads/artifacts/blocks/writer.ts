@@ -54,7 +54,8 @@ export class BlockWriter {
   /** Drops the incomplete block. Afterwards, no write is running. */
   async close(): Promise<void> {
     bufferedByAll -= this.#length;
-    [this.#buffer, this.#length] = [empty, 0];
+    this.#buffer = empty;
+    this.#length = 0;
     await Promise.allSettled(this.#writes);
   }
 
@@ -68,7 +69,8 @@ export class BlockWriter {
 
   #startWrite(): void {
     const bytes = this.#buffer.subarray(0, this.#length);
-    [this.#buffer, this.#length] = [empty, 0];
+    this.#buffer = empty;
+    this.#length = 0;
     const write = this.#store(bytes).finally(() => (bufferedByAll -= bytes.length));
     // The error is thrown when it is this block's turn.
     write.catch(() => undefined);

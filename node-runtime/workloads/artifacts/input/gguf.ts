@@ -8,7 +8,8 @@ const maxKeyBytes = 1_024;
 const maxValueBytes = 256 * 1024;
 
 const magic = 0x46_55_47_47;
-const [stringType, arrayType] = [8, 9];
+const stringType = 8;
+const arrayType = 9;
 /** The sizes of numbers and booleans, by value type. */
 const scalarSizes = [1, 1, 2, 2, 4, 4, 4, 1, undefined, undefined, 8, 8, 8];
 
@@ -107,9 +108,11 @@ async function readMetadata(cursor: Cursor): Promise<GgufMetadata> {
   if (count > maxEntries) throw invalid(`has more than ${maxEntries} GGUF metadata entries`);
   let architecture: string | undefined;
   let chatTemplate: string | undefined;
-  let [hasPooling, isSplit] = [false, false];
+  let hasPooling = false;
+  let isSplit = false;
   for (let index = 0; index < count; index += 1) {
-    const [key, type] = [await cursor.readString(maxKeyBytes), await cursor.readUint32()];
+    const key = await cursor.readString(maxKeyBytes);
+    const type = await cursor.readUint32();
     hasPooling ||= key.endsWith(".pooling_type");
     if (key === "general.architecture" && type === stringType) architecture = await cursor.readString(maxKeyBytes);
     else if (key === "tokenizer.chat_template" && type === stringType)

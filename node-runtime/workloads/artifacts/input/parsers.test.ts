@@ -108,7 +108,8 @@ test("no header yields a range outside the content", () => {
   const header = fc.stringMatching(/^(bytes[= ])?[-0-9,/*e ]{0,30}$/);
   fc.assert(
     fc.property(header, fc.nat(), (text, size) => {
-      const [range, chunk] = [attempt(() => parseRange(text, size)), attempt(() => parseContentRange(text))];
+      const range = attempt(() => parseRange(text, size));
+      const chunk = attempt(() => parseContentRange(text));
       if (typeof range === "object") assert.ok(range.start >= 0 && range.start < range.end && range.end <= size);
       if (typeof chunk === "object")
         assert.ok(chunk.start >= 0 && chunk.start <= chunk.end && Number.isSafeInteger(chunk.end));

@@ -42,7 +42,8 @@ export function createManagedFiles(
       const files = new Map<string, ManagedFile>();
       for await (const { entries } of pagesWithPrefix(store, keys.blockLists)) {
         for (const block of entries.flatMap((entry) => decodeBlockList(entry).blocks)) {
-          const [path, optional] = [`${blocksFolder}/${pathOf(block)}`, isOptional.get(block.id)];
+          const path = `${blocksFolder}/${pathOf(block)}`;
+          const optional = isOptional.get(block.id);
           if (optional !== undefined) files.set(path, { path, bytes: block.size, isOptional: optional });
         }
       }

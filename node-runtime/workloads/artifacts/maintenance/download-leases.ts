@@ -23,7 +23,8 @@ export class DownloadLeases {
    */
   async renew(): Promise<number> {
     const { rawStore, nodeId, content, settings, now } = this.#deps;
-    const [at, quarter] = [performance.now(), settings().collection.gracePeriod / 4];
+    const at = performance.now();
+    const quarter = settings().collection.gracePeriod / 4;
     const slow = [...content.active].filter(({ startedAt }) => at - startedAt > Math.min(quarter, renewalMilliseconds));
     const ids = [...new Set(slow.map(({ id }) => id))].sort();
     if (ids.join() !== this.#written.ids || (ids.length > 0 && at - this.#written.at > renewalMilliseconds)) {

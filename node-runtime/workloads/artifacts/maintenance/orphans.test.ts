@@ -14,7 +14,8 @@ import { writeMarker } from "../storage/identity.ts";
 import { OrphanCollector } from "./orphans.ts";
 
 test("only unknown blocks from before the restore are deleted, after the checkpoints from before it", async (t) => {
-  const [rawStore, dataDir] = [await openTestStore(t), folderFor(t)];
+  const rawStore = await openTestStore(t);
+  const dataDir = folderFor(t);
   const directory = new BlockDirectory(join(dataDir, "blocks"));
   const create = async (modifiedAt: number): Promise<string> => {
     const id = createId("public");
@@ -22,7 +23,10 @@ test("only unknown blocks from before the restore are deleted, after the checkpo
     await utimes(join(directory.root, folderOf(id)), new Date(modifiedAt), new Date(modifiedAt));
     return id;
   };
-  const [orphan, listed, uploading, later] = [await create(0), await create(0), await create(0), await create(2_000)];
+  const orphan = await create(0);
+  const listed = await create(0);
+  const uploading = await create(0);
+  const later = await create(2_000);
   await rawStore.txn({
     then: [
       put(keys.storage, { id: "own", predecessors: [] }),
@@ -44,7 +48,8 @@ test("only unknown blocks from before the restore are deleted, after the checkpo
     for await (const id of directory.listBlobs(Infinity)) remaining.add(id);
     return remaining;
   };
-  const [all, inherited] = [new Set([orphan, listed, uploading, later]), { at: 1_000, revision: 10 }];
+  const all = new Set([orphan, listed, uploading, later]);
+  const inherited = { at: 1_000, revision: 10 };
 
   await writeMarker(directory, { id: "own" });
   assert.deepEqual(await collect(), all, "the directory is not inherited");

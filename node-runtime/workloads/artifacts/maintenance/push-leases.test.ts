@@ -86,7 +86,8 @@ test("other members honor a lease until its node restarts or stops renewing it",
   let minutes = 0;
   const startNode = (nodeId: string) =>
     new PushLeases({ rawStore, nodeId, now: () => minutes * 60_000 } as unknown as ArtifactContext);
-  const [pusher, collector] = [startNode("node-1"), startNode("node-2")];
+  const pusher = startNode("node-1");
+  const collector = startNode("node-2");
   const readTimeAt = async (minute: number): Promise<number> => {
     minutes = minute;
     await collector.renew();

@@ -116,7 +116,8 @@ export class Scrubber {
   async #reportSettled(): Promise<void> {
     const { nodeId, rawStore, topology } = this.#deps;
     const isSettled = this.backlog.missingCopies === 0 && this.#checked === topology.signature;
-    const [key, settled] = [keys.settled(nodeId), isSettled ? topology.membership : null];
+    const key = keys.settled(nodeId);
+    const settled = isSettled ? topology.membership : null;
     if (settled !== this.#reported) await rawStore.txn({ then: [settled === null ? remove(key) : put(key, settled)] });
     this.#reported = settled;
   }

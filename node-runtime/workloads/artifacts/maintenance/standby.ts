@@ -34,7 +34,8 @@ export async function prepareReplica(
   const deleted = [...latest].flatMap(([key, value]) => (value === null ? [key] : []));
   const idsUnder = (prefix: string): string[] =>
     deleted.flatMap((key) => (key.startsWith(prefix) ? [key.slice(prefix.length)] : []));
-  const [ended, released] = [idsUnder(keys.upload()), idsUnder(keys.garbage())];
+  const ended = idsUnder(keys.upload());
+  const released = idsUnder(keys.garbage());
   // Other deletions undo this region's unreplicated writes after a failover. Their blocks are kept for the operator.
   return async () => {
     for (const id of [...ended, ...released]) {

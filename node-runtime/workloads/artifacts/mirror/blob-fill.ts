@@ -61,7 +61,8 @@ export class BlobFill {
         // If the cluster has the blob already, these blocks are deleted at the end.
         break;
       }
-      [index, start] = [index + 1, start + block.size];
+      index = index + 1;
+      start = start + block.size;
     }
     const blob = await this.stored;
     yield* content.read(store, blob, { start, end: blob.size });

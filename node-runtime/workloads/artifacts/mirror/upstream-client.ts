@@ -138,7 +138,7 @@ export class UpstreamClient {
     authorization: string | undefined,
     signal: AbortSignal,
   ): Promise<{ response: UpstreamResponse; from: URL }> {
-    for (let [url, redirects] = [first, 0]; redirects <= maxRedirects; redirects += 1) {
+    for (let url = first, redirects = 0; redirects <= maxRedirects; redirects += 1) {
       if (url.protocol !== "https:" && !this.#url.startsWith(`${url.protocol}//`)) {
         throw this.fail("has referred to a URL without TLS");
       }
@@ -163,7 +163,8 @@ export class UpstreamClient {
       this.#authorizations.set(repository, basic);
       return basic;
     }
-    const [realm, service] = [new URL(field("realm") ?? ""), field("service")];
+    const realm = new URL(field("realm") ?? "");
+    const service = field("service");
     if (service !== undefined) realm.searchParams.set("service", service);
     realm.searchParams.set("scope", `repository:${repository}:pull`);
     const { response } = await this.#follow("GET", realm, basic, signal);

@@ -10,7 +10,10 @@ const use = (tag: string, pushed: number, pulled = pushed) => ({
   pushedAt: pushed * day,
   pulledAt: pulled * day,
 });
-const [a, b, c, d] = [use("a", 1, 9), use("b", 2), use("c", 7), use("d", 8)];
+const a = use("a", 1, 9);
+const b = use("b", 2);
+const c = use("c", 7);
+const d = use("d", 8);
 
 test("a tag expires unless an option of a rule that matches it keeps it", () => {
   const expired = (...rules: Omit<AppliedRule, "rule" | "path">[]) =>

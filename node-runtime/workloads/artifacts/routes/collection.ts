@@ -74,7 +74,8 @@ export function collectionRoutes(parent: FastifyInstance, { collector, stopping,
       },
     },
     async (request) => {
-      const [{ repository }, dryRun] = [request.query, request.query.dry_run === "true"];
+      const { repository } = request.query;
+      const dryRun = request.query.dry_run === "true";
       const body = request.body ?? {};
       if (Object.keys(body).length > 0 && !dryRun) {
         throw new ApiProblem("invalid-request", "a body needs dry_run=true; to apply its rules, add them to the spec");

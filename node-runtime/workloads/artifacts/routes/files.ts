@@ -47,7 +47,8 @@ export function fileRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       response: fileResponses,
     },
     handler: async (request, reply) => {
-      const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
+      const name = authorize(deps, request, "read");
+      const view = views.open(reply);
       await sendFile(deps, request, reply, { view, name, ...(await findFile(view, name, request.query)) });
     },
   });
@@ -92,8 +93,10 @@ export function fileRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       querystring: z.object({ version: versionField, expires: z.coerce.number().int(), signature: z.string() }),
     },
     handler: async (request, reply) => {
-      const [name, view] = [parseName(request.params.name), views.open(reply)];
-      const [{ digest }, { version, expires, signature }] = [request.params, request.query];
+      const name = parseName(request.params.name);
+      const view = views.open(reply);
+      const { digest } = request.params;
+      const { version, expires, signature } = request.query;
       await signer.verify(view, { name, digest, version, expires }, signature);
       const found = await findFile(view, name, { version });
       // A repository that was deleted and created again reuses version numbers.

@@ -118,7 +118,8 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { store, views, catalog, reverseIndex } = deps;
   const config = readConfig(deps);
-  const [url, params] = [`${base}/:name/-/versions/:version`, z.object({ name: nameField, version: versionField })];
+  const url = `${base}/:name/-/versions/:version`;
+  const params = z.object({ name: nameField, version: versionField });
   const page = z.object({
     versions: z.array(versionResponse),
     next: z.int().nullable().describe("The `before` of the next page"),
@@ -136,7 +137,9 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       },
     },
     async (request, reply) => {
-      const [name, view, { before, limit }] = [authorize(deps, request, "read"), views.open(reply), request.query];
+      const name = authorize(deps, request, "read");
+      const view = views.open(reply);
+      const { before, limit } = request.query;
       const range = { start: keys.version(name), end: keys.version(name, before) };
       const { entries, more } = await view.range({ ...range, limit, order: "descending" });
       if (entries.length === 0) await requireRepository(view, name);
@@ -154,7 +157,8 @@ function versionRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     url,
     { config, schema: { tags, summary: "Get a version", params, response: { 200: versionResponse, ...problems } } },
     async (request, reply) => {
-      const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
+      const name = authorize(deps, request, "read");
+      const view = views.open(reply);
       const { version, manifest } = await findVersion(view, name, request.params);
       const findTags = await reverseIndex.open(view, keys.tag(name));
       return renderVersion(name, version, manifest, await findTags(version.digest));
@@ -202,7 +206,8 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       },
     },
     async (request, reply) => {
-      const [name, view] = [authorize(deps, request, "read"), views.open(reply)];
+      const name = authorize(deps, request, "read");
+      const view = views.open(reply);
       const { items, next } = await list(view, keys.tag(name), request.query);
       if (items.size === 0) await requireRepository(view, name);
       return { tags: [...items].map(([tag, { version, digest }]) => ({ tag, version, manifest: digest })), next };
@@ -221,7 +226,8 @@ function tagRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       },
     },
     async (request) => {
-      const [name, { tag }] = [authorize(deps, request, "write"), request.params];
+      const name = authorize(deps, request, "write");
+      const { tag } = request.params;
       const { version, digest } = await catalog.setTag(name, request.body.version, readCondition(request, tag));
       return { tag, version, manifest: digest };
     },

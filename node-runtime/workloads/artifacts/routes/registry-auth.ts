@@ -84,7 +84,8 @@ function openToken({ tokens }: RouteDeps, request: FastifyRequest, token: string
 }
 
 function isOllamaPull(deps: RouteDeps, request: FastifyRequest): boolean {
-  const [{ token }, { digest }] = [request.query as { token?: unknown }, request.params as { digest?: string }];
+  const { token } = request.query as { token?: unknown };
+  const { digest } = request.params as { digest?: string };
   const header = readToken(request);
   const { ollamaKey, blob } = openToken(deps, request, header ?? String(token)) ?? {};
   const applies = header === undefined ? blob !== undefined && blob === digest : blob === undefined;
@@ -95,7 +96,8 @@ function isOllamaPull(deps: RouteDeps, request: FastifyRequest): boolean {
 
 function listScopes({ routeOptions, params, query }: FastifyRequest): string[] {
   if (routeOptions.url === "/v2/_catalog") return ["registry:catalog:*"];
-  const [{ name }, { mount, from }] = [params as { name?: string }, query as RegistryRequest["Querystring"]];
+  const { name } = params as { name?: string };
+  const { mount, from } = query as RegistryRequest["Querystring"];
   if (!isName(name)) return [];
   const action = routeOptions.config.permission?.split(":")[1] ?? "*";
   return [`repository:${name}:${action}`, ...(mount !== undefined && isName(from) ? [`repository:${from}:pull`] : [])];

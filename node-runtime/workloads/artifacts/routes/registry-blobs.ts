@@ -33,7 +33,8 @@ export function blobRoutes(app: FastifyInstance, deps: RouteDeps): void {
     method: ["GET", "HEAD"],
     url: blobUrl,
     handler: async (request, reply) => {
-      const [name, digest] = [authorize(deps, request, "read"), parseDigest(request.params.digest)];
+      const name = authorize(deps, request, "read");
+      const digest = parseDigest(request.params.digest);
       const view = views.open(reply);
       const link = await read(view, keys.link(name, digest));
       // Ollama fails without a Location, even if the status is 200.

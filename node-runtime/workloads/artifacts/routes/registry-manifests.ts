@@ -86,7 +86,8 @@ export function listRoutes(app: FastifyInstance, deps: RouteDeps): void {
   const config = readConfig(deps);
   app.get<RegistryRequest>("/v2/:name/tags/list", hidden(config), async (request, reply) => {
     const name = authorize(deps, request, "read");
-    const [view, page] = [views.open(reply), readPage(request)];
+    const view = views.open(reply);
+    const page = readPage(request);
     const source = await mirror.find(view, name);
     const query = new URLSearchParams({
       n: String(Math.min(page.limit, maxUpstreamTags)),
@@ -103,9 +104,11 @@ export function listRoutes(app: FastifyInstance, deps: RouteDeps): void {
     return sendJson(page.link(reply, `/v2/${name}/tags/list`, next), { name, tags: [...items.keys()] });
   });
   app.get<RegistryRequest>("/v2/:name/referrers/:digest", hidden(config), async (request, reply) => {
-    const [name, digest] = [authorize(deps, request, "read"), parseDigest(request.params.digest)];
+    const name = authorize(deps, request, "read");
+    const digest = parseDigest(request.params.digest);
     const [artifactType] = [request.query["artifactType"] ?? []].flat().filter((type) => type !== "");
-    const [view, page] = [views.open(reply), readPage(request)];
+    const view = views.open(reply);
+    const page = readPage(request);
     const source = await mirror.find(view, name);
     const upstream = source && (await mirror.list(view, source, `referrers/${digest}`));
     if (source !== undefined && upstream !== undefined) {

@@ -74,7 +74,9 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
     async (request, reply) => {
       const admitted = await admit(deps, request, request.headers["idempotency-key"]);
       if (request.headers["upload-offset"] !== undefined) throw partial("Upload-Offset");
-      const [{ name }, body, earlier] = [admitted, readFile(deps, request), await findByKey(deps, admitted)];
+      const { name } = admitted;
+      const body = readFile(deps, request);
+      const earlier = await findByKey(deps, admitted);
       return createVersion(deps, request, reply, admitted, async () => {
         if (earlier === undefined) return uploads.upload(name, body, request.query.digest);
         // A second copy might not fit into the quota.
@@ -167,7 +169,8 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
       },
     },
     async (request, reply) => {
-      const [{ id }, { digest }] = [request.params, request.query];
+      const { id } = request.params;
+      const { digest } = request.query;
       const admitted = await admit(deps, request, `upload ${id}`);
       return createVersion(deps, request, reply, admitted, async () => {
         const completed = await findCompleted(deps, admitted.name, id);
@@ -206,7 +209,9 @@ export function uploadRoutes(parent: FastifyInstance, deps: RouteDeps): void {
  * @throws ApiProblem unless it continues the upload
  */
 async function readNextBody(deps: RouteDeps, request: FastifyRequest, upload: Upload): Promise<Body | undefined> {
-  const [body, offset, { size }] = [readFile(deps, request), Number(request.headers["upload-offset"]), upload];
+  const body = readFile(deps, request);
+  const offset = Number(request.headers["upload-offset"]);
+  const { size } = upload;
   if (offset === size) return body;
   if (await deps.uploads.endsWith(upload, offset, body)) return undefined;
   const detail = `the upload has ${size} bytes, so a body needs the header Upload-Offset: ${size}`;
@@ -246,7 +251,8 @@ async function findCompleted({ store, links }: RouteDeps, name: string, id: stri
 
 /** @throws ApiProblem, before the content is read, if the request cannot succeed */
 async function admit(deps: RouteDeps, request: FileUpload, key: string | undefined): Promise<FileRequest> {
-  const [name, condition] = [authorize(deps, request, "write"), readCondition(request, undefined)];
+  const name = authorize(deps, request, "write");
+  const condition = readCondition(request, undefined);
   const admitted = { name, tag: request.query.tag, condition, author: request.holder, key };
   await deps.catalog.check(name, condition).catch(async (error: unknown) => {
     if ((await findByKey(deps, admitted)) === undefined) throw error;

@@ -155,7 +155,8 @@ async function hasAllBlocks({ rawStore, config, startup }: StorageDeps, bucket: 
       for await (const { entries } of pagesWithPrefix(rawStore, prefix)) yield entries;
     }
   }
-  const [isPresent, count] = [bucket.createLookup(), createProgressCounter("blocks found")];
+  const isPresent = bucket.createLookup();
+  const count = createProgressCounter("blocks found");
   for (const { block } of listInventory(await readInventory(config(), readPages()))) {
     startup.signal.throwIfAborted();
     // Other nodes may be collecting garbage.

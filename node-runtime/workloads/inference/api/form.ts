@@ -27,7 +27,7 @@ function extractContents(bytes: Buffer, contentType: string): { outline: Buffer;
   const delimiter = `\r\n--${quoted ?? plain ?? ""}`;
   const pieces: Buffer[] = [];
   const contents = new Map<string, Buffer>();
-  for (let [start, count] = [0, 0]; start < bytes.length; count += 1) {
+  for (let start = 0, count = 0; start < bytes.length; count += 1) {
     if (count > maxParts) throw invalidForm(`has more than ${maxParts} parts`);
     const end = bytes.indexOf(delimiter, start + 1);
     const part = bytes.subarray(start, end === -1 ? undefined : end);
@@ -38,7 +38,8 @@ function extractContents(bytes: Buffer, contentType: string): { outline: Buffer;
     }
     const headEnd = part.subarray(0, maxInlineBytes).indexOf("\r\n\r\n");
     if (headEnd === -1) throw invalidForm();
-    const [head, content] = [part.subarray(0, headEnd + 4), part.subarray(headEnd + 4)];
+    const head = part.subarray(0, headEnd + 4);
+    const content = part.subarray(headEnd + 4);
     const isBase64 = /^content-transfer-encoding:\s*base64/im.test(head.toString());
     const placeholder = randomUUID();
     contents.set(placeholder, isBase64 ? Buffer.from(content.toString("latin1"), "base64") : content);

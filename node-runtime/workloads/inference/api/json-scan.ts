@@ -32,7 +32,10 @@ export function scanJson(bytes: Buffer): JsonScan {
   let level = 0;
   let depth = 0;
   // Bounds of the last string and of the last key, without their quotes.
-  let [start, end, keyStart, keyEnd] = [0, 0, 0, 0];
+  let start = 0;
+  let end = 0;
+  let keyStart = 0;
+  let keyEnd = 0;
   for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at];
     if (byte === openBrace || byte === openBracket) depth = Math.max(depth, (level += 1));

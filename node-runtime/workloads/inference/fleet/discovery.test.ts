@@ -60,7 +60,8 @@ test("another node's backend leaves the catalog incomplete until a refresh has l
 test("a refresh finds new models on the backends of all nodes, and tolerates a node that is down", async (t) => {
   const store = await openTestStore(t);
   const peer = { url: "" };
-  const [first, second] = [await startNode(t, store, "node-1", peer), await startNode(t, store, "node-2", peer)];
+  const first = await startNode(t, store, "node-1", peer);
+  const second = await startNode(t, store, "node-2", peer);
   peer.url = second.url;
   await waitForFleet(first.fleet, () => first.fleet.list().filter(({ healthy }) => healthy).length === 2);
   first.stub.tags.push(tagEntry("near:latest"));

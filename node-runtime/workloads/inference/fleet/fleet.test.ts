@@ -24,7 +24,8 @@ const none = testSettings({ backends: [] });
 describe("fleets on one store", () => {
   it("see each other's model servers, with their available and loaded models", async (test) => {
     const store = await openTestStore(test);
-    const [first, second] = [await startStubOllama(test), await startStubOllama(test, ["qwen:0.5b", "llama3:latest"])];
+    const first = await startStubOllama(test);
+    const second = await startStubOllama(test, ["qwen:0.5b", "llama3:latest"]);
     second.processes = [{ name: "qwen:0.5b", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
     const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(first.url) });
     const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: settingsWith(second.url) });
@@ -250,7 +251,8 @@ describe("a fleet", () => {
 
   it("applies config changes at runtime", async (test) => {
     const store = await openTestStore(test);
-    const [first, second] = [await startStubOllama(test), await startStubOllama(test, ["qwen:0.5b"])];
+    const first = await startStubOllama(test);
+    const second = await startStubOllama(test, ["qwen:0.5b"]);
     let settings = testSettings({ backends: [{ name: "a", url: first.url }] });
     const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: () => settings });
     await fleet.start();

@@ -84,7 +84,9 @@ test("offers blobs as symlinks, which are pruned when the blobs are removed", as
 
 test("removes the leftovers of a transfer once the model is no longer wanted", async (t) => {
   const { blocksDirectory } = await prepare(t);
-  const [config, weights, linked] = [sha256("config"), sha256("weights"), "f".repeat(64)];
+  const config = sha256("config");
+  const weights = sha256("weights");
+  const linked = "f".repeat(64);
   await writeFile(join(blocksDirectory, `${linked}.partial`), "half");
   await symlink("/somewhere", join(blocksDirectory, linked));
   await writeTransferMarker(blocksDirectory, "1".repeat(64), [weights, linked]);
@@ -94,7 +96,8 @@ test("removes the leftovers of a transfer once the model is no longer wanted", a
   assert.equal(await cleanUpTransfers(join(blocksDirectory, "nowhere"), () => false), 0);
 });
 
-const [config, weights] = ["c".repeat(64), "d".repeat(64)];
+const config = "c".repeat(64);
+const weights = "d".repeat(64);
 
 test("derives the manifest path from the model name", () => {
   const paths = {

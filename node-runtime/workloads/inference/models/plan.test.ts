@@ -7,7 +7,8 @@ import { type CandidateBackend, type CopyPlanInput, desiredCopies, planCopies } 
 import { fakeBackend, fakeCopy } from "./testing/fake-fleet.ts";
 
 const own = { id: "node-2/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory: "/models" };
-const [older, newer] = ["a".repeat(64), "b".repeat(64)];
+const older = "a".repeat(64);
+const newer = "b".repeat(64);
 
 const pulls = { enabled: true, registries: ["registry.ollama.ai"], automatic: [] };
 

@@ -12,8 +12,10 @@ import { ModelRecords } from "./records.ts";
 const log = pino({ level: "silent" });
 const gibibyte = 1024 ** 3;
 
-const [reached, absent] = [fakeBackend("node-1/local"), fakeBackend("node-2/local")];
-const [past, future] = ["2001-01-01T00:00:00Z", "2040-01-01T00:00:00Z"];
+const reached = fakeBackend("node-1/local");
+const absent = fakeBackend("node-2/local");
+const past = "2001-01-01T00:00:00Z";
+const future = "2040-01-01T00:00:00Z";
 const changedAt = Date.parse("2026-01-02T00:00:00Z");
 
 function copy(digest: string, modifiedAt: string) {

@@ -12,7 +12,10 @@ import {
   quote,
 } from "../../../common/json-shape.ts";
 
-const [newline, space, zero, nine] = [0x0a, 0x20, 0x30, 0x39];
+const newline = 0x0a;
+const space = 0x20;
+const zero = 0x30;
+const nine = 0x39;
 
 /** Keys are compared by their hash, because a key may span chunks. */
 function extendHash(hash: number, byte: number): number {
@@ -23,7 +26,10 @@ function hashKey(key: string): number {
   return Buffer.from(key).reduce(extendHash, 0);
 }
 
-const [input, output, cacheRead, cacheWrite] = [0, 1, 2, 3];
+const input = 0;
+const output = 1;
+const cacheRead = 2;
+const cacheWrite = 3;
 const ollamaCounts = new Map([
   [hashKey("prompt_eval_count"), input],
   [hashKey("eval_count"), output],

@@ -63,7 +63,9 @@ test("avoids a backend that is loading a model until the model responds, is list
 
 test("the only backend accepts requests that need no new load, and loads one model at a time", async (t) => {
   const { schedule, scheduler } = setUpFleet(t, models);
-  const [loading] = [await schedule("y:1"), await schedule("y:1"), await schedule("x:1")];
+  const loading = await schedule("y:1");
+  await schedule("y:1");
+  await schedule("x:1");
   const next = schedule("z:1");
   assert.equal(scheduler.queued, 1);
   loading.recordChunk();

@@ -85,7 +85,8 @@ describe("the score", () => {
       fc.property(load, capacity, tiebreaker, tiebreaker, (count, size, one, other) => {
         assert.ok(loadCost(count + 1, size, one) > loadCost(count, size, other), "a request counts more than latency");
         assert.ok(loadCost(count, size * 2, one) < loadCost(count, size, one));
-        const [less, more] = [Math.min(one, other), Math.max(one, other)];
+        const less = Math.min(one, other);
+        const more = Math.max(one, other);
         assert.ok(loadCost(count, size, less) <= loadCost(count, size, more));
         const cost = loadCost(count, size, one);
         assert.ok(cost > 0 && cost < affinityBonus && affinityBonus + cost < loadedBonus);

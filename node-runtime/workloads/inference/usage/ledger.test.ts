@@ -24,7 +24,8 @@ const usage = (requests: number, input: number, output: number) => ({
 
 test("concurrent nodes add to the same totals, and write only when they flush new counts", async (t) => {
   const store = await openTestStore(t);
-  const [first, second] = [createLedger(store, "a").ledger, createLedger(store, "b").ledger];
+  const first = createLedger(store, "a").ledger;
+  const second = createLedger(store, "b").ledger;
   const revision = async () => (await store.status()).revision;
   for (let round = 0; round < 3; round += 1) {
     const before = await revision();

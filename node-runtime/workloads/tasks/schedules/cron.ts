@@ -39,12 +39,13 @@ export function parseCron(expression: string, timeZone: string): SlotFinder {
 
 /** Follows the clock: a repeated hour has its slots twice, and a skipped hour has none. */
 function findHourly(findWallTime: SlotFinder, offsetAt: Offsets, after: number): number | undefined {
-  for (let [from, offset] = [after, offsetAt(after)]; ;) {
+  for (let from = after, offset = offsetAt(after); ;) {
     const wall = findWallTime(from + offset);
     if (wall === undefined) return undefined;
     if (offsetAt(wall - offset) === offset) return wall - offset;
     const change = findChange(offsetAt, from + 1, wall - offset, offset);
-    [from, offset] = [change - 1, offsetAt(change)];
+    from = change - 1;
+    offset = offsetAt(change);
   }
 }
 
@@ -59,14 +60,16 @@ function findFixed(findWallTime: SlotFinder, offsetAt: Offsets, after: number): 
 
 /** A repeated time is its first occurrence, and a skipped time is the moment of the change. */
 function toInstant(offsetAt: Offsets, wall: number): number {
-  const [earlier, later] = [offsetAt(wall - day), offsetAt(wall + day)];
+  const earlier = offsetAt(wall - day);
+  const later = offsetAt(wall + day);
   const offset = [earlier, later].find((each) => offsetAt(wall - each) === each);
   return offset === undefined ? findChange(offsetAt, wall - later, wall - earlier, earlier) : wall - offset;
 }
 
 /** Returns the first time from `first` to `last` whose offset differs from `offset`. That of `last` must. */
 function findChange(offsetAt: Offsets, first: number, last: number, offset: number): number {
-  let [low, high] = [first, last];
+  let low = first;
+  let high = last;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     if (offsetAt(middle) === offset) low = middle + 1;

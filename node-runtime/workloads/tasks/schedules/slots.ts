@@ -105,7 +105,8 @@ function findLastSlots(findSlot: SlotFinder, from: number, now: number, count: n
   };
   const first = listFrom(from, count + 1);
   if (first.length <= count) return first;
-  let [low, high] = [from, now];
+  let low = from;
+  let high = now;
   while (high - low > 500) {
     const middle = Math.floor((low + high) / 2);
     if (listFrom(middle, count).length === count) low = middle;

@@ -48,7 +48,9 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
     };
     const { revision } = await store.range({ prefix: "tasks/claim/" });
     await Promise.all([one, two].flatMap((node) => [work(node, []), work(node, ["a"]), work(node, ["a", "b"])]));
-    let [running, peak, claims] = [0, 0, 0];
+    let running = 0;
+    let peak = 0;
+    let claims = 0;
     for await (const { events } of store.watch({ prefix: "tasks/claim/", fromRevision: revision + 1 })) {
       for (const { type } of events)
         [running, claims] = type === "put" ? [running + 1, claims + 1] : [running - 1, claims];

@@ -25,7 +25,8 @@ class Pieces {
   /** Returns null if there were too many. */
   take(): Buffer | null {
     const bytes = this.#length > maxDocumentBytes ? null : Buffer.concat(this.#pieces);
-    [this.#pieces, this.#length] = [[], 0];
+    this.#pieces = [];
+    this.#length = 0;
     return bytes;
   }
 }
@@ -60,7 +61,8 @@ export class BatchSplitter {
       if (chunk[at] === openBracket) {
         if (this.#list !== "before") throw invalidBody("", `must have only one array, ${this.#field}`);
         this.#envelope.add(chunk.subarray(start, at + 1));
-        [this.#list, start] = ["inside", at + 1];
+        this.#list = "inside";
+        start = at + 1;
       } else if (this.#list === "inside") {
         this.#document.add(chunk.subarray(start, at));
         [this.#list, start] = chunk[at] === comma ? ["inside", at + 1] : ["after", at];

@@ -50,8 +50,10 @@ export class WriteParser {
     let texts: (Buffer | null)[] = [];
     let bytes = 0;
     const flush = async (): Promise<void> => {
-      const [part, first] = [texts, splitter.count - texts.length];
-      [texts, bytes] = [[], 0];
+      const part = texts;
+      const first = splitter.count - texts.length;
+      texts = [];
+      bytes = 0;
       if (errors.length >= maxErrors && options.partial !== true) return;
       const parsed = await this.parsePart(part, first, options);
       for (const document of parsed.documents) documents.push(document);

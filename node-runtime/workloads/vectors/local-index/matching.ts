@@ -56,7 +56,7 @@ export class Matcher {
     const found: ListedRow[] = [];
     // Undefined until the index has been tried.
     let candidates: Filter | null | undefined;
-    for (let [cursor, size] = [after, Math.min(limit, 128)]; ; size = Math.min(2 * size, rowsPerStep)) {
+    for (let cursor = after, size = Math.min(limit, 128); ; size = Math.min(2 * size, rowsPerStep)) {
       const rows = this.#table.list({ filter: candidates ?? null, after: cursor, limit: size });
       const { changes } = this.#table;
       let matching = await this.select(rows, ([key]) => key);

@@ -83,7 +83,8 @@ function parseCondition(value: unknown, path: string, depth: number): Filter {
   if (isMap(value) && "key" in value) return parseFieldCondition(value, path);
   const name = ["has_id", "is_empty", "is_null"].find((each) => isMap(value) && each in value);
   if (name === undefined) return parseClauses(value, path, depth + 1) ?? not({ operator: "ids", ids: [] });
-  const [operand, at] = [readFields(value, path, [name])[name], `${path}.${name}`];
+  const operand = readFields(value, path, [name])[name];
+  const at = `${path}.${name}`;
   if (name === "has_id") return { operator: "ids", ids: parseIds(at, readList(operand, at)).flat() };
   return testPresence(name, parseKey(readFields(operand, at, ["key"])["key"], `${at}.key`));
 }

@@ -34,7 +34,10 @@ export async function diversify<Item extends { readonly vector: Float32Array | n
     for (const [at, each] of pending.entries()) {
       each.toSelected = Math.min(each.toSelected, measure(chosen.vector, each.vector));
       const score = diversity * each.toSelected - (1 - diversity) * each.toQuery;
-      if (score > bestScore) [best, bestScore] = [at, score];
+      if (score > bestScore) {
+        best = at;
+        bestScore = score;
+      }
     }
     if (pacer.isDue) await pacer.pause();
   }

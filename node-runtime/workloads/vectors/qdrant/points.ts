@@ -42,7 +42,8 @@ export const viewFields = {
 
 /** @throws ApiProblem */
 export function parseView(given: z.output<z.ZodObject<typeof viewFields>>, hasPayloadByDefault: boolean): PointView {
-  const [payload, vector] = [given.with_payload ?? hasPayloadByDefault, given.with_vector ?? false];
+  const payload = given.with_payload ?? hasPayloadByDefault;
+  const vector = given.with_vector ?? false;
   const vectorNames = typeof vector === "boolean" ? [] : vector;
   const view = { includeVector: vector === true || vectorNames.length > 0, vectorNames };
   if (typeof payload === "boolean") return { ...view, selectPayload: payload ? (all) => all : null };

@@ -60,14 +60,16 @@ export function readRoutes(app: FastifyInstance, { reader }: VectorRouteDeps): v
   });
   app.post(base, options, async (request, reply) => {
     const body = http.parseBody(getBody, request);
-    const [ids, view] = [[...new Set(parseIds("ids", body.ids).flat())], parseView(body, true)];
+    const ids = [...new Set(parseIds("ids", body.ids).flat())];
+    const view = parseView(body, true);
     const points = await PointReader.open(reader, { ...http.toReadRequest(request), signal: request.signal });
     const render = createRenderer(points.collection, view);
     return http.streamResult(reply, renderArray(points.read(ids, view.includeVector), render));
   });
   app.post(`${base}/scroll`, options, async (request, reply) => {
     const body = http.parseBody(scrollBody, request);
-    const [filter, view] = [parseFilter(body.filter), parseView(body, true)];
+    const filter = parseFilter(body.filter);
+    const view = parseView(body, true);
     const points = await PointReader.open(reader, { ...http.toReadRequest(request), signal: request.signal });
     const scroll = new Scroll(points, filter, body.limit ?? 10);
     async function* render(): AsyncGenerator<string, void> {

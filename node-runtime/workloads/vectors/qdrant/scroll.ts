@@ -80,7 +80,8 @@ export class Scroll {
       const window = Array.from({ length: size }, (_, at) => String(next + BigInt(at))).filter(isInteger);
       const existing = new Set(await this.#reader.selectIds(window, this.#filter));
       yield* window.filter((id) => existing.has(id));
-      [next, found] = [next + BigInt(size), existing.size];
+      next = next + BigInt(size);
+      found = existing.size;
     }
     // Integers with the same number of digits are in order, so there is a scan for each number of digits.
     let after = String(next - 1n < maxInteger ? next - 1n : maxInteger);
@@ -98,11 +99,7 @@ export class Scroll {
   }
 
   async *#scan(start: string): AsyncGenerator<string, void> {
-    for (
-      let [after, size] = [start, Math.min(this.#limit + 1, maxPageSize)];
-      ;
-      size = Math.min(4 * size, maxPageSize)
-    ) {
+    for (let after = start, size = Math.min(this.#limit + 1, maxPageSize); ; size = Math.min(4 * size, maxPageSize)) {
       const page = await this.#reader.listIds(this.#filter, after, size);
       yield* page;
       if (page.length < size) return;

@@ -26,7 +26,8 @@ function createLimit(transfers: string, limit: number): (reply: FastifyReply) =>
 
 export function transferRoutes(parent: FastifyInstance, { exporter, importer }: VectorRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const [admitExport, admitImport] = [createLimit("exports", 16), createLimit("imports", 4)];
+  const admitExport = createLimit("exports", 16);
+  const admitImport = createLimit("imports", 4);
   app.get(
     "/api/v1/collections/:name/export",
     {

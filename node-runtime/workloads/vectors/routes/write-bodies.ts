@@ -47,7 +47,8 @@ export class WriteBodies {
   };
 
   async parse(kind: WriteKind, request: FastifyRequest): Promise<ParsedWrite> {
-    const [body, streamed] = [getRawBody(request), this.#streamed.get(request)];
+    const body = getRawBody(request);
+    const streamed = this.#streamed.get(request);
     // The body may be large, and the request stays in memory until the batch is indexed.
     request.body = undefined;
     this.#streamed.delete(request);

@@ -95,7 +95,8 @@ export function writeRoutes(
         },
       },
       async (request, reply) => {
-        const [{ id }, { collection = defaultCollection }] = [request.params, request.query];
+        const { id } = request.params;
+        const { collection = defaultCollection } = request.query;
         request.deletion = { collection, ids: [id] };
         const deleted = await editor.delete(request.holderLimits, collection, { ids: [id] }, createClientSignal(reply));
         if (deleted === 0) throw documentNotFound(collection, id);

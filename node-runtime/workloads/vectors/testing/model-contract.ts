@@ -32,7 +32,8 @@ function testFilters(start: StartEngine): void {
         { vector: number[]; metadata: { n: number; tags: string[]; at?: { x: boolean } } }
       >();
       const measure = measures[distance];
-      let [found, wanted] = [0, 0];
+      let found = 0;
+      let wanted = 0;
       for (let round = 0; round < 3; round += 1) {
         const documents = Array.from({ length: 400 }, () => ({
           id: `d${pick(900)}`,

@@ -98,7 +98,8 @@ async function testAliases(client: VectorClient): Promise<void> {
 
 async function testAliasRaces(client: VectorClient): Promise<void> {
   for (const round of [1, 2, 3]) {
-    const [name, target] = [`contested${round}`, `target${round}`];
+    const name = `contested${round}`;
+    const target = `target${round}`;
     await client.post("collections", { name: target });
     const responses = await Promise.all([
       client.send("POST", "aliases", { aliases: { [name]: "green" } }),

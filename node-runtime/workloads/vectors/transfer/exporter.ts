@@ -30,7 +30,8 @@ export class Exporter {
 
   async *#render(scope: Scope, collection: StoredCollection, signal: AbortSignal): AsyncGenerator<string, void> {
     const slice = new TimeSlice();
-    let [chunk, count] = [formatHeader(collection), 0];
+    let chunk = formatHeader(collection);
+    let count = 0;
     for await (const [id, document] of this.#read(scope, collection, signal)) {
       signal.throwIfAborted();
       chunk += `${renderDocument(id, document, view)}\n`;

@@ -74,7 +74,8 @@ export function invalidLine(line: number, message: string): ApiProblem {
 /** Skips blank lines. */
 export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<Line, void> {
   let pieces: Buffer[] = [];
-  let [length, number] = [0, 1];
+  let length = 0;
+  let number = 1;
   for await (const chunk of chunks) {
     for (let start = 0; start < chunk.length;) {
       const end = chunk.indexOf("\n", start);
@@ -85,7 +86,10 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator
       if (end === -1) break;
       const bytes = Buffer.concat(pieces);
       if (!isBlank(bytes)) yield { number, bytes, isTerminated: true };
-      [pieces, length, number, start] = [[], 0, number + 1, end + 1];
+      pieces = [];
+      length = 0;
+      number = number + 1;
+      start = end + 1;
     }
   }
   const bytes = Buffer.concat(pieces);

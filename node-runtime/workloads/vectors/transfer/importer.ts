@@ -62,7 +62,8 @@ export class Importer {
     options: ImportOptions,
   ): Promise<number> {
     let batch: Line[] = [];
-    let [bytes, count] = [0, 0];
+    let bytes = 0;
+    let count = 0;
     let end: { line: number; documents: number } | undefined;
     for await (const line of lines) {
       if (end !== undefined) throw invalidLine(line.number, `follows the trailer in line ${end.line}`);
@@ -75,7 +76,8 @@ export class Importer {
         count += 1;
         if ((bytes += line.bytes.length) < batchLimits.bytes && batch.length < batchLimits.documents) continue;
         await this.#write(collection, batch, options);
-        [batch, bytes] = [[], 0];
+        batch = [];
+        bytes = 0;
       }
     }
     await this.#write(collection, batch, options);

@@ -17,7 +17,8 @@ test("nearly equal vectors share few buckets, and merely similar ones share none
 });
 
 test("the length of a vector counts unless the distance is the cosine", () => {
-  const [vector, doubled] = [vectorOf(1), vectorOf(1).map((value) => 2 * value)];
+  const vector = vectorOf(1);
+  const doubled = vectorOf(1).map((value) => 2 * value);
   assert.equal(toBucket(vector, "cosine", 0.05), toBucket(doubled, "cosine", 0.05));
   assert.notEqual(toBucket(vector, "dot", 0.05), toBucket(doubled, "dot", 0.05));
 });

@@ -49,7 +49,8 @@ export function listTerms(metadata: Readonly<Record<string, unknown>>): string[]
 function listRangeTerms(name: string, bounds: readonly Bound[]): string[] {
   const field = digest([name]);
   // Half-open.
-  let [start, end] = [0n, 1n << 64n];
+  let start = 0n;
+  let end = 1n << 64n;
   for (const { operator, value } of bounds) {
     const key = toSortKey(value) + (operator === ">" || operator === "<=" ? 1n : 0n);
     if (operator.startsWith(">")) start = key > start ? key : start;

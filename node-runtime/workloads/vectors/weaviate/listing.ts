@@ -85,7 +85,7 @@ async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, que
   const { filter, limit } = query;
   if (filter !== null && namesFewIds(filter)) return listSparse(reader, query.after, limit);
   const found: Version[] = [];
-  for (let [after, checked] = [query.after, 0]; found.length < limit;) {
+  for (let after = query.after, checked = 0; found.length < limit;) {
     if (filter !== null && !reader.isApproximate && found.length + 1 < checked * minMatchShare)
       return found.concat(await listSparse(reader, after, limit - found.length));
     const size = Math.min(idsPerStep, Math.max(Math.min(limit, 128), checked));
@@ -93,7 +93,8 @@ async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, que
     // The limit exceeds the revisions that these documents have.
     if (ids.length > 0) found.push(...(await reader.find(100 + 4 * ids.length, {}, { conditions: [selectIds(ids)] })));
     if (!more) break;
-    [after, checked] = [ids.at(-1) ?? "", checked + ids.length];
+    after = ids.at(-1) ?? "";
+    checked = checked + ids.length;
   }
   return found;
 }

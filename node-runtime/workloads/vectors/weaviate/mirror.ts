@@ -254,8 +254,10 @@ export class Mirror {
       this.applied.advance(applied);
     } else if (key === records.secretKey) this.secret = value;
     else if (key === records.formatKey) this.format = Number(value ?? 2);
-    else if (key === records.pendingMovesKey) [this.pendingMoves, this.movesRevision] = [Number(value ?? 0), revision];
-    else if (key === records.suspectWritesKey) this.suspectBefore = revision;
+    else if (key === records.pendingMovesKey) {
+      this.pendingMoves = Number(value ?? 0);
+      this.movesRevision = revision;
+    } else if (key === records.suspectWritesKey) this.suspectBefore = revision;
     else if (key === aliasesKey) this.aliases = decodeAliases(value);
     else if (key === importKey) this.importer = value;
     else if (key.startsWith(droppedPrefix)) this.#onDropped();

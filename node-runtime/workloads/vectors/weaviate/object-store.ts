@@ -274,7 +274,8 @@ export class ObjectStore {
     const { uid } = collection;
     for (const chunk of toChunks(documents)) {
       await this.ensureClass(collection);
-      const [target, name] = [this.getClass(uid), this.getName(uid)];
+      const target = this.getClass(uid);
+      const name = this.getName(uid);
       const decoded = chunk.map((version) => ({ version, document: decodeDocument(version.value) }));
       const positions = await placeVectors(collection, target, decoded, (request) =>
         this.#deps.pool.use((client) => searchObjects(client, name, request)),
@@ -287,7 +288,8 @@ export class ObjectStore {
         batch.push(object);
         if (bytes < bytesPerWrite && at < decoded.length - 1) continue;
         await this.#putObjects(name, batch);
-        [batch, bytes] = [[], 0];
+        batch = [];
+        bytes = 0;
       }
     }
   }

@@ -139,7 +139,8 @@ function* toGroups(all: readonly Queued[]): Generator<Queued[]> {
     count += changes.written.length + changes.obsolete.length;
     if (count < 100) continue;
     yield group;
-    [group, count] = [[], 0];
+    group = [];
+    count = 0;
   }
   if (group.length > 0) yield group;
 }

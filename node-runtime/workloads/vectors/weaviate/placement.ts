@@ -108,7 +108,8 @@ export function planPlacement({ shards, active, existing, ready, behind, replica
   if (steps.length > 0 || !active.every((name) => ready.has(name))) return { steps, blocked };
   for (const each of settled) {
     const { replicas, ...shard } = each;
-    const [source, target] = [byLoad(replicas).at(-1), findTarget(each)];
+    const source = byLoad(replicas).at(-1);
+    const target = findTarget(each);
     if (source !== undefined && target !== undefined && loadOf(source) - loadOf(target) > 1)
       add({ ...shard, type: "MOVE", source, target });
   }

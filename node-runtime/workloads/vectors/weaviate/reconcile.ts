@@ -144,7 +144,8 @@ export class Reconciler {
       pool.ready.map((client) => this.#objects.inspect(client, collection.uid, expected)),
     );
     if (copies.length === 0) throw new Error("no Weaviate instance is ready");
-    const [incomplete, absent]: [VersionedValue[], Version[]] = [[], []];
+    const incomplete: VersionedValue[] = [];
+    const absent: Version[] = [];
     const indexed: (VersionedValue & { vector: Buffer | undefined })[] = [];
     for (const [at, document] of documents.entries()) {
       // The offloader retries these.

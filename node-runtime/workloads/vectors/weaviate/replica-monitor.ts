@@ -91,7 +91,9 @@ export class ReplicaMonitor {
     for (const uid of this.#checks.keys()) if (!mirror.collectionsByUid.has(uid)) this.#checks.delete(uid);
     if (this.#launches !== local.launches) {
       this.#checks.clear();
-      [this.#launches, this.#state, this.#shareInputs] = [local.launches, "unknown", ""];
+      this.#launches = local.launches;
+      this.#state = "unknown";
+      this.#shareInputs = "";
     }
     const client = pool.clientOf(local.name);
     if (client === undefined || this.#findObstacle() !== undefined) return;
@@ -187,7 +189,8 @@ export class ReplicaMonitor {
       const count = counts.list().find(({ collection }) => collection.uid === uid)?.documents ?? 0;
       awaited += Math.max(1, Math.ceil(count * awaitedFraction));
     }
-    [this.#shares, this.#awaited] = [shares, awaited];
+    this.#shares = shares;
+    this.#awaited = awaited;
     const isReceiving = [...shares.values()].some((share) => share.isReceiving);
     if (isReceiving) {
       const bytes = await local.measureDiskUsage();

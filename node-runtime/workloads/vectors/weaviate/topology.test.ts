@@ -4,7 +4,8 @@ import { toClassName } from "./classes.ts";
 import { Topology } from "./topology.ts";
 
 function createTopology(names = ["a", "b"]) {
-  const [down, behind] = [new Set<string>(), new Set<string>()];
+  const down = new Set<string>();
+  const behind = new Set<string>();
   const weaviate = { replicationFactor: 1 };
   const replicas = ["a"];
   const transfers: object[] = [];
