@@ -45,14 +45,16 @@ test("regions affect the rules only if a mode is set", () => {
   assert.deepEqual(alertsOf({ here: "west" }), alertsOf({}));
   assert.deepEqual(differing(stretched), ["NoLeader", "LoadBalancerNoLeader"]);
   assert.deepEqual(differing(standby), [
-    ...[
-      "RegionNoPrimary",
-      "RegionFailoverNotArmed",
-      "RegionWitnessesUnreachable",
-      "RegionWitnessDown",
-      "RegionMultiplePrimaries",
-    ],
-    ...["RegionLagging", "RegionLagUnknown", "RegionWritesSetAside", "RegionDrillFailed", "RegionDrillOverTarget"],
+    "RegionNoPrimary",
+    "RegionFailoverNotArmed",
+    "RegionWitnessesUnreachable",
+    "RegionWitnessDown",
+    "RegionMultiplePrimaries",
+    "RegionLagging",
+    "RegionLagUnknown",
+    "RegionWritesSetAside",
+    "RegionDrillFailed",
+    "RegionDrillOverTarget",
   ]);
   assert.deepEqual([...new Set(standby.map(({ labels }) => labels["region"]))], ["west"]);
 });

@@ -6,8 +6,18 @@ import { writeYaml } from "./write-yaml.ts";
 
 const texts = [
   ..."no On y NULL ~ 1_2 07001 08001 0X1F 0o1_7 0b11 1e3 1_e3 +.5 1:30 .inf = << 2027-01-01 2027-1-2".split(" "),
-  ...["2027-12-31T23:59:59Z", "2027-12-31 23:59:59", "", " a", "a: b", "# c", "two\nlines\n"],
-  ...["next\u0085line", "line\u2028separator", "del\u007f", "\ufeffmark", "many\nlines\u2029\n"],
+  "2027-12-31T23:59:59Z",
+  "2027-12-31 23:59:59",
+  "",
+  " a",
+  "a: b",
+  "# c",
+  "two\nlines\n",
+  "next\u0085line",
+  "line\u2028separator",
+  "del\u007f",
+  "\ufeffmark",
+  "many\nlines\u2029\n",
 ];
 
 test("strings and keys parse identically in all YAML dialects", () => {

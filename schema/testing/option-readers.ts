@@ -11,9 +11,17 @@ const root = join(import.meta.dirname, "..", "..");
 const consumerFiles = {
   include: ["schema", "alerts", "dashboards", "node-runtime", "components", "cli", "stacks"],
   exclude: [
-    ...["**/node_modules", "**/*.test.ts", "**/testing", "**/generated"],
+    "**/node_modules",
+    "**/*.test.ts",
+    "**/testing",
+    "**/generated",
     "schema/workloads/*/rules.ts",
-    ...["schema/rules", "schema/presets", "schema/import", "schema/emit", "**/problems.ts", "**/*-problems.ts"],
+    "schema/rules",
+    "schema/presets",
+    "schema/import",
+    "schema/emit",
+    "**/problems.ts",
+    "**/*-problems.ts",
   ],
 };
 

@@ -46,7 +46,10 @@ export async function buildImage(request: BuildRequest): Promise<BuiltImage> {
   const { code, stderr, stdout } = await docker(
     [
       "build",
-      ...["--target", target, "--tag", name],
+      "--target",
+      target,
+      "--tag",
+      name,
       ...(fresh ? ["--no-cache"] : []),
       ...(await getNetworkFlags(host)),
       ...Object.entries(parameters).flatMap(([key, value]) => ["--build-arg", `${key}=${value}`]),

@@ -7,8 +7,15 @@ import { listTestFiles } from "./test-files.mjs";
 
 const dockerPackages = ["docker.io", "debootstrap", "docker-registry", "apache2-utils"];
 const kubernetesPackages = [
-  ...["containerd", "containernetworking-plugins", "iptables", "ipset", "conntrack", "iproute2"],
-  ...["docker.io", "debootstrap", "docker-registry"],
+  "containerd",
+  "containernetworking-plugins",
+  "iptables",
+  "ipset",
+  "conntrack",
+  "iproute2",
+  "docker.io",
+  "debootstrap",
+  "docker-registry",
 ];
 const hostsPackages = ["curl", "debootstrap", "iproute2", "jq", "openssh-client", "procps", "util-linux"];
 
@@ -157,16 +164,19 @@ export const parts = {
   watching: {
     folders: ["test/dashboards"],
     needs: ["etcd", "prometheus"],
-    debian: [
-      ...["prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
-      ...["nginx", "chromium"],
-    ],
+    debian: ["prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter", "nginx", "chromium"],
   },
   runbooks: {
     needs: ["etcd", "weaviate", "prometheus"],
     debian: [
-      ...["prometheus-alertmanager", "prometheus-node-exporter", "prometheus-nginx-exporter"],
-      ...["nginx", "curl", "jq", "openssl", "iproute2"],
+      "prometheus-alertmanager",
+      "prometheus-node-exporter",
+      "prometheus-nginx-exporter",
+      "nginx",
+      "curl",
+      "jq",
+      "openssl",
+      "iproute2",
     ],
     ownNetwork: true,
   },

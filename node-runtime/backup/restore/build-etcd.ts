@@ -60,10 +60,20 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
   // Unique per restore, because etcd derives the cluster and member ids from it.
   const token = newToken();
   const args = [
-    ...["snapshot", "restore", snapshot, "--data-dir", dataDirectory],
+    "snapshot",
+    "restore",
+    snapshot,
+    "--data-dir",
+    dataDirectory,
     ...(walDirectory === undefined ? [] : ["--wal-dir", walDirectory]),
-    ...["--name", name, "--initial-cluster", `${name}=${peerUrl}`],
-    ...["--initial-advertise-peer-urls", peerUrl, "--initial-cluster-token", token],
+    "--name",
+    name,
+    "--initial-cluster",
+    `${name}=${peerUrl}`,
+    "--initial-advertise-peer-urls",
+    peerUrl,
+    "--initial-cluster-token",
+    token,
     ...(bumpRevision === undefined ? [] : ["--bump-revision", String(bumpRevision), "--mark-compacted"]),
   ];
   try {

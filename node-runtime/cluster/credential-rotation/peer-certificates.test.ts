@@ -102,8 +102,19 @@ async function startFakeMember(
   { caFile, certFile, keyFile }: Awaited<ReturnType<typeof createCaAndCertificate>>,
 ) {
   const server = spawn("openssl", [
-    ...["s_server", "-www", "-accept", "127.0.0.1:0", "-cert", certFile, "-key", keyFile],
-    ...["-Verify", "1", "-verify_return_error", "-CAfile", caFile],
+    "s_server",
+    "-www",
+    "-accept",
+    "127.0.0.1:0",
+    "-cert",
+    certFile,
+    "-key",
+    keyFile,
+    "-Verify",
+    "1",
+    "-verify_return_error",
+    "-CAfile",
+    caFile,
   ]);
   t.after(() => server.kill());
   for await (const [line] of on(createInterface(server.stdout), "line")) {

@@ -20,22 +20,16 @@ test("verify_peer and min_version apply to an external etcd", async (t) => {
   const etcd = spawn(
     (await locateEtcd(undefined)).path,
     [
-      ...[
-        `--data-dir=${join(setup.directory, "etcd")}`,
-        `--listen-client-urls=${url}`,
-        `--advertise-client-urls=${url}`,
-      ],
-      ...[
-        `--listen-peer-urls=${peerUrl}`,
-        `--initial-advertise-peer-urls=${peerUrl}`,
-        `--initial-cluster=default=${peerUrl}`,
-      ],
-      ...[
-        `--cert-file=${files.certificate}`,
-        `--key-file=${files.key}`,
-        "--tls-max-version=TLS1.2",
-        "--enable-grpc-gateway=false",
-      ],
+      `--data-dir=${join(setup.directory, "etcd")}`,
+      `--listen-client-urls=${url}`,
+      `--advertise-client-urls=${url}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=default=${peerUrl}`,
+      `--cert-file=${files.certificate}`,
+      `--key-file=${files.key}`,
+      "--tls-max-version=TLS1.2",
+      "--enable-grpc-gateway=false",
     ],
     { stdio: "ignore" },
   );

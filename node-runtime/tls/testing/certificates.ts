@@ -20,10 +20,24 @@ export async function writeTestCertificate(
   const certFile = join(directory, "node.crt");
   const keyFile = join(directory, "node.key");
   await promisify(execFile)("openssl", [
-    ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", String(days)],
-    ...["-subj", `/CN=${name}`, "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1"],
+    "req",
+    "-x509",
+    "-newkey",
+    "ec",
+    "-pkeyopt",
+    "ec_paramgen_curve:prime256v1",
+    "-nodes",
+    "-days",
+    String(days),
+    "-subj",
+    `/CN=${name}`,
+    "-addext",
+    "subjectAltName=DNS:localhost,IP:127.0.0.1",
     ...(usage === undefined ? [] : ["-addext", `extendedKeyUsage=${usage}`]),
-    ...["-keyout", `${keyFile}.new`, "-out", `${certFile}.new`],
+    "-keyout",
+    `${keyFile}.new`,
+    "-out",
+    `${certFile}.new`,
   ]);
   await rename(`${keyFile}.new`, keyFile);
   await rename(`${certFile}.new`, certFile);

@@ -21,8 +21,11 @@ const components = join(import.meta.dirname, "..", "..", "..", "components");
 
 /** The files with the classes and the types that they reference. */
 const sources = [
-  ...["resources/host/**/!(*.test).ts", "resources/cluster-component.ts", "plan/args/overrides.ts"],
-  ...["targets/*/{spec,single-node,*-cluster}.ts", "targets/kubernetes/plan.ts"],
+  "resources/host/**/!(*.test).ts",
+  "resources/cluster-component.ts",
+  "plan/args/overrides.ts",
+  "targets/*/{spec,single-node,*-cluster}.ts",
+  "targets/kubernetes/plan.ts",
 ];
 
 interface ResourceSpec extends ObjectSpec {

@@ -83,7 +83,14 @@ export class DocumentTable {
     const bytes = Buffer.byteLength(value);
     const key = this.#database.run(
       "INSERT INTO documents VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-      ...[keptKey, this.number, id, digest, revision, bytes, document.metadata, toColumn(document.content)],
+      keptKey,
+      this.number,
+      id,
+      digest,
+      revision,
+      bytes,
+      document.metadata,
+      toColumn(document.content),
     );
     if (existing !== undefined && keptKey === null)
       for (const listener of this.moveListeners) listener(existing[0], key);
