@@ -179,7 +179,7 @@ class TypeChecker {
       fail(`${this.#text(node)} is not supported`);
     }
     const matching = node.getChild("MatchingModifierClause");
-    const allowed = isSet || matching !== null ? [vector] : [vector, scalar];
+    const allowed: ValueType[] = isSet || matching !== null ? [vector] : [vector, scalar];
     const types = node.getChildren("Expr").map((side) => this.#expect(side, ...allowed));
     const result = types.includes(vector) ? vector : scalar;
     const isBool = node.getChild("BoolModifier") !== null;
