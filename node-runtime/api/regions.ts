@@ -60,6 +60,7 @@ export function requirePrimaryRegion(app: App, { regions }: AppDeps): void {
     }
     if (config.stream !== true && config.waits !== true) return;
     const held = roleTracker.primaryRevision();
+    // oxlint-disable-next-line no-restricted-globals -- the timer belongs to one response
     const timer = setInterval(() => {
       if (roleTracker.primaryRevision() !== held) terminateRequest(reply, roleTracker.rejection("not-applied"));
     }, 1_000);
@@ -266,6 +267,7 @@ function procedureRoutes(app: App, deps: AppDeps): void {
 /** The work continues if the client disconnects. A keepalive each second stops proxies from closing the stream. */
 function streamProgress(work: (report: ProgressReporter) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
   const lines = new Readable({ objectMode: true, read: () => undefined });
+  // oxlint-disable-next-line no-restricted-globals -- the keepalive of one response
   const timer = setInterval(() => lines.push({}), 1_000).unref();
   let ended = false;
   const report = (step: string): void => {

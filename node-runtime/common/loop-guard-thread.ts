@@ -8,6 +8,7 @@ let lastBeat = -1;
 let missedBeats = 0;
 
 // Counts heartbeats instead of elapsed time, because this thread also pauses while the host is suspended.
+// oxlint-disable-next-line no-restricted-globals -- this timer keeps the thread alive
 setInterval(() => {
   const now = Atomics.load(beats, 0);
   missedBeats = now === lastBeat ? missedBeats + 1 : 0;

@@ -21,6 +21,7 @@ export function guardEventLoop(limits: Partial<Omit<LoopGuardData, "beats">> = {
   if (url() !== undefined) return;
   const beats = new Int32Array(new SharedArrayBuffer(4));
   const workerData: LoopGuardData = { beats, beatMilliseconds, limitMilliseconds, ...limits };
+  // oxlint-disable-next-line no-restricted-globals -- the heartbeat must depend on nothing but the event loop
   setInterval(() => Atomics.add(beats, 0, 1), workerData.beatMilliseconds).unref();
   new Worker(threadFile, {
     name: "loop-guard",

@@ -40,6 +40,7 @@ export async function* countProgress<Page extends { length: number }>(
 
 /** Calls `sample` regularly until the work has ended. A sample that fails shows no progress. */
 export async function sampleDuring<Result>(work: Promise<Result>, sample: () => unknown): Promise<Result> {
+  // oxlint-disable-next-line no-restricted-globals -- the timer belongs to one operation, and keeps a command alive
   const timer = setInterval(() => {
     Promise.resolve(sample()).catch(() => undefined);
   }, sampleMilliseconds);

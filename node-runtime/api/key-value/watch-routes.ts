@@ -131,6 +131,7 @@ interface WatchStream {
 
 /** Sends batches until the watch ends, the client disconnects or the store fails. Never throws. */
 async function sendEvents(response: ServerResponse, stream: WatchStream): Promise<void> {
+  // oxlint-disable-next-line no-restricted-globals -- the keepalive of one response
   const heartbeat = setInterval(() => {
     if (!response.writableNeedDrain) response.write(": heartbeat\n\n");
   }, heartbeatMilliseconds);

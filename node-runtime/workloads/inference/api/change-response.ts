@@ -59,6 +59,7 @@ export class ChangeResponse {
       this.progress(JSON.stringify({ status }));
     };
     clearInterval(this.#heartbeat);
+    // oxlint-disable-next-line no-restricted-globals -- the keepalive of one response
     this.#heartbeat = setInterval(send, heartbeatMilliseconds);
     send();
   }
