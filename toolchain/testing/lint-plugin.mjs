@@ -79,11 +79,57 @@ function importRule(check) {
   };
 }
 
+const withoutCast = (node) => (node?.type === "TSAsExpression" ? withoutCast(node.expression) : node);
+
+const isListLiteral = (node) => withoutCast(node)?.type === "ArrayExpression";
+
+/** Whether a node is a list literal of a fixed length. */
+const listsValues = (node) =>
+  isListLiteral(node) && withoutCast(node).elements.every((item) => item?.type !== "SpreadElement");
+
+/** Whether a value reads a variable that is assigned before it, so that separate assignments would differ. */
+function isSwap({ left, right }, sourceCode) {
+  const toWords = (node) =>
+    ` ${sourceCode
+      .getTokens(node)
+      .map(({ value }) => value)
+      .join(" ")} `;
+  const targets = left.elements.filter(Boolean).map(toWords);
+  return withoutCast(right).elements.some((value, at) =>
+    targets.slice(0, at).some((target) => toWords(value).includes(target)),
+  );
+}
+
 const rules = {
   "no-literal-spread": {
     create: (context) => ({
       "ObjectExpression > SpreadElement > ObjectExpression": (node) =>
         context.report({ node, message: "Write these properties in the enclosing object." }),
+      SpreadElement(node) {
+        if (node.parent.type !== "ObjectExpression" && isListLiteral(node.argument))
+          context.report({ node, message: "Write these items in the enclosing list, or name the group." });
+      },
+    }),
+  },
+
+  "no-packed-variables": {
+    create: (context) => ({
+      'VariableDeclarator[id.type="ArrayPattern"]'(node) {
+        if (listsValues(node.init)) context.report({ node, message: "Give each variable its own declaration." });
+      },
+      'ExpressionStatement > AssignmentExpression[left.type="ArrayPattern"]'(node) {
+        if (listsValues(node.right) && !isSwap(node, context.sourceCode))
+          context.report({ node, message: "Give each variable its own assignment." });
+      },
+    }),
+  },
+
+  "no-inline-error-message": {
+    create: (context) => ({
+      'ConditionalExpression[test.operator="instanceof"]'(node) {
+        if (/^(\w+) instanceof Error\s+\? \1\.message\s+: String\(\1\)$/.test(context.sourceCode.getText(node)))
+          context.report({ node, message: "Use getErrorMessage from schema/kit/error-message.ts." });
+      },
     }),
   },
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { test } from "node:test";
+import { describe, test } from "node:test";
+import { RuleTester } from "oxlint/plugins-dev";
 import { root } from "../installer/environment.mjs";
 import plugin from "./lint-plugin.mjs";
 
@@ -34,4 +35,28 @@ for (const [file, specifier, ...expected] of [
   test(`${file} ${expected.length > 0 ? "must not" : "may"} import ${specifier}`, () => {
     assert.deepEqual(violations(file, specifier), expected);
   });
+}
+
+RuleTester.describe = describe;
+RuleTester.it = test;
+const tester = new RuleTester({ languageOptions: { parserOptions: { lang: "ts" } } });
+
+for (const [name, valid, invalid] of [
+  [
+    "no-literal-spread",
+    ["[...[a, b].map(f)]", "[...(a ? [b] : [])]"],
+    ["({ ...{ a, b } })", "[...[a, b], c]", "f(...([a, b] as const))"],
+  ],
+  [
+    "no-packed-variables",
+    ["const [a, b] = pair", "const [a] = [...set]", "[a, b] = [b, a]", "[this.a, this.b] = [1, this.a + 1]"],
+    ["const [a, b] = [x, y]", "let [a, b] = [x, y] as const", "[a, b] = [[], 0]", "[a, b] = [b, 0]"],
+  ],
+  [
+    "no-inline-error-message",
+    ["e instanceof Error ? e.stack : String(e)"],
+    ["e instanceof Error ? e.message : String(e)"],
+  ],
+]) {
+  tester.run(name, plugin.rules[name], { valid, invalid: invalid.map((code) => ({ code, errors: 1 })) });
 }
