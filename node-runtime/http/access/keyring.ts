@@ -1,7 +1,6 @@
 /** Resolves a credential to its principal. */
 import { hash, randomBytes, timingSafeEqual } from "node:crypto";
 import { type AccessScope, getAccessScope } from "@quorumkit/schema/internal/workloads/limits.ts";
-import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyRequest } from "fastify";
 import { createNetworkCheck, type NetworkCheck } from "../../common/networks.ts";
 import type { ApiKey, Credentials } from "../../config/credentials.ts";

@@ -61,8 +61,8 @@ export class BlobFill {
         // If the cluster has the blob already, these blocks are deleted at the end.
         break;
       }
-      index = index + 1;
-      start = start + block.size;
+      index += 1;
+      start += block.size;
     }
     const blob = await this.stored;
     yield* content.read(store, blob, { start, end: blob.size });

@@ -80,7 +80,7 @@ export class Scroll {
       const window = Array.from({ length: size }, (_, at) => String(next + BigInt(at))).filter(isInteger);
       const existing = new Set(await this.#reader.selectIds(window, this.#filter));
       yield* window.filter((id) => existing.has(id));
-      next = next + BigInt(size);
+      next += BigInt(size);
       found = existing.size;
     }
     // Integers with the same number of digits are in order, so there is a scan for each number of digits.

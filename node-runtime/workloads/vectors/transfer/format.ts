@@ -88,7 +88,7 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator
       if (!isBlank(bytes)) yield { number, bytes, isTerminated: true };
       pieces = [];
       length = 0;
-      number = number + 1;
+      number += 1;
       start = end + 1;
     }
   }

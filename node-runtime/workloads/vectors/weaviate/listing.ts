@@ -94,7 +94,7 @@ async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, que
     if (ids.length > 0) found.push(...(await reader.find(100 + 4 * ids.length, {}, { conditions: [selectIds(ids)] })));
     if (!more) break;
     after = ids.at(-1) ?? "";
-    checked = checked + ids.length;
+    checked += ids.length;
   }
   return found;
 }

@@ -127,7 +127,7 @@ export class LocalInstance {
     const { mirror, store } = this.#deps;
     const instance = await this.#createInstance("active");
     const secret = randomBytes(24).toString("hex");
-    const supervisor = await this.#supervise(instance.name, secret);
+    const supervisor = this.#supervise(instance.name, secret);
     const client = new WeaviateClient(instance, secret);
     try {
       while (mirror.secret === undefined) {
@@ -170,7 +170,7 @@ export class LocalInstance {
     await mirror.updateInstance(name, (old) => (old.host === host && old.port === port ? undefined : { host, port }));
     // A full etcd must not keep Weaviate from starting.
     await mirror.updateInstance(name, () => ({ catchUp: 0, staleCollections: undefined })).catch(() => undefined);
-    this.#running = { name, supervisor: await this.#supervise(name, mirror.secret ?? "") };
+    this.#running = { name, supervisor: this.#supervise(name, mirror.secret ?? "") };
     const unused = (await readdir(this.#home)).filter(
       (entry) => entry !== name && existsSync(join(this.#home, entry, "raft")),
     );
@@ -204,7 +204,7 @@ export class LocalInstance {
     return { name, nodeId, state, diskFull: false, ...this.#address() };
   }
 
-  async #supervise(name: string, secret: string): Promise<EngineSupervisor> {
+  #supervise(name: string, secret: string): EngineSupervisor {
     const { mirror, config, settings, log } = this.#deps;
     const directory = join(this.#home, name);
     let launchNumber = 0;
