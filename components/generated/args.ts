@@ -171,10 +171,16 @@ export interface TargetKubernetesArgs {
   storageClass?: string;
   /** DNS domain of the Kubernetes cluster, as used in the names of Services. Default: "cluster.local". Apply mode: rolling. */
   clusterDomain?: string;
-  /** Additional labels for the Kubernetes objects that quorumkit creates. Pods and the PVCs of StatefulSets do not get them, so a change restarts nothing. Default: {}. Apply mode: hot. */
+  /** Additional labels for the Kubernetes objects that quorumkit creates. Pods (see pod_labels) and the PVCs of StatefulSets do not get them, so a change restarts nothing. Default: {}. Apply mode: hot. */
   labels?: Record<string, string>;
   /** Annotations of the load balancer's Service, for example to configure a cloud load balancer. Default: {}. Apply mode: hot. */
   annotations?: Record<string, string>;
+  /** Additional labels for all pods, for example for a policy engine or a service mesh. Default: {}. Apply mode: rolling. */
+  podLabels?: Record<string, string>;
+  /** Additional annotations for all pods. Default: {}. Apply mode: rolling. */
+  podAnnotations?: Record<string, string>;
+  /** Source of the pods' user and group IDs. `platform` omits runAsUser, runAsGroup and fsGroup, for a platform that assigns them, such as OpenShift. Default: "fixed". Apply mode: rolling. */
+  userIds?: "fixed" | "platform";
   /** Number of load balancer pods behind the Service. If load_balancer.enabled is false, the Service routes directly to the nodes. Impact: if lowered, weakens redundancy. Default: 2. Range: 1 to 10. Unit: pods. Apply mode: hot. */
   balancers?: number;
   /** Node port of the Service if load_balancer.service_type is NodePort. If unset, Kubernetes assigns one. Impact: if set or changed, locks out clients that connect to the old port. Range: 30000 to 32767. Apply mode: hot. */
@@ -309,6 +315,8 @@ export interface TargetHostsArgs {
   /** Memory limit of the unit (MemoryMax). Default: "infinity". Apply mode: rolling. */
   memoryMax?: string;
   binaries?: TargetHostsBinariesArgs;
+  /** With `address`, the nodes and exporters listen only on their host's address, which must be an IP address of one of its interfaces, and mDNS is off by default. The load balancers always accept clients on all addresses. Impact: if changed towards `address`, locks out clients of the nodes and exporters that use localhost or another address; if changed towards `all`, weakens network isolation. Default: "all". Apply mode: rolling. */
+  listenOn?: "all" | "address";
   firewall?: TargetHostsFirewallArgs;
   /** How long `pulumi up` waits for each unit, and then the whole cluster, to become ready. The timeout restarts whenever a restore, a migration or a copy makes progress. Default: "2m". Range: 5s to 15m. Apply mode: hot. */
   startTimeout?: string;
@@ -623,7 +631,7 @@ export interface FaultTolerancePerformanceTrackingArgs {
   windowSize?: Input<string>;
 }
 
-/** Tunes options automatically, within their allowed ranges. */
+/** Tunes options automatically, within their allowed ranges. Only a change in response to a problem writes a cluster event. */
 export interface FaultToleranceConfigAdaptationArgs {
   /** Enables config adaptation. Default: true. Apply mode: hot. */
   enabled?: Input<boolean>;
