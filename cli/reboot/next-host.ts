@@ -1,7 +1,7 @@
 /** Decides which host reboots next, and whether it may do so now. Pure. */
 import { findAgreedLeader, type MemberStatus } from "@quorumkit/components/internal/provider/cluster/formation.ts";
-import { toMemberViews } from "@quorumkit/components/internal/provider/cluster/safe-stop.ts";
-import { planRollout, type RolloutMember, type RolloutStep } from "@quorumkit/schema/internal/rollout.ts";
+import { evaluateRollout, isStop } from "@quorumkit/components/internal/provider/cluster/rollout.ts";
+import type { RolloutStep } from "@quorumkit/schema/internal/rollout.ts";
 import type { DeployedHost } from "./stack-state.ts";
 
 export interface HostStatus {
@@ -45,12 +45,7 @@ export function listProblems({ host, unavailable, problems }: HostStatus): strin
 }
 
 function planNextStop(pending: readonly DeployedHost[], statuses: readonly MemberStatus[]): RolloutStep | undefined {
-  const members = toMemberViews(statuses).map((view): RolloutMember => ({
-    ...view,
-    isMember: true,
-    goal: pending.some(({ node }) => node?.id === view.id) ? "restart" : "keep",
-  }));
+  const restart = pending.flatMap(({ node }) => node?.id ?? []);
   // Like the pods of a StatefulSet, hosts can restart in any order, so the leader goes last without a transfer in advance.
-  const steps = planRollout({ members, leader: findAgreedLeader(statuses), isStatefulSet: true });
-  return steps.find(({ action }) => action === "repair" || action === "restart");
+  return evaluateRollout(statuses, { restart, isStatefulSet: true }).steps.find(isStop);
 }
