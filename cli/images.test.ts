@@ -7,7 +7,8 @@ import type { ImagesRequest } from "@quorumkit/toolchain/image/images.ts";
 import { type ImagesOptions, runImages } from "./images.ts";
 
 const digest = `sha256:${"0".repeat(64)}`;
-const [node, loadBalancer] = [`ghcr.io/acme/node@${digest}`, `ghcr.io/acme/load-balancer@${digest}`];
+const node = `ghcr.io/acme/node@${digest}`;
+const loadBalancer = `ghcr.io/acme/load-balancer@${digest}`;
 
 let folder: string;
 let requests: ImagesRequest[];

@@ -63,7 +63,8 @@ export async function runImages(options: ImagesOptions, directory: string, build
 
 function listSettings(options: ImageOptions, references: References): [string, string][] {
   return imageTargets.flatMap((target): [string, string][] => {
-    const [option, reference] = [options[target], references[target]];
+    const option = options[target];
+    const reference = references[target];
     return option === undefined || reference === undefined ? [] : [[option, reference]];
   });
 }

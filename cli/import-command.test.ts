@@ -10,7 +10,8 @@ async function importText(text: string, ...args: string[]) {
   const directory = mkdtempSync(join(tmpdir(), "quorumkit-import-"));
   try {
     writeFileSync(join(directory, "old.yaml"), text);
-    let [out, errors] = ["", ""];
+    let out = "";
+    let errors = "";
     const code = await run(["import-config", "--config", "old.yaml", "--format", "ollamamax", ...args], {
       directory,
       print: (printed) => (out += printed),

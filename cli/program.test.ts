@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { run } from "./program.ts";
 
 async function call(args: readonly string[], coloured = false) {
-  let [out, errors] = ["", ""];
+  let out = "";
+  let errors = "";
   const code = await run(args, {
     directory: "/",
     print: (text) => (out += text),

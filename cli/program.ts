@@ -2,6 +2,7 @@
 import { styleText } from "node:util";
 import { Command, CommanderError, Option } from "commander";
 import { version } from "@quorumkit/schema/internal/version.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { addCompletionCommand } from "./completion.ts";
 import type { ComposeFileOptions } from "./compose-file.ts";
 import { docsPath } from "./docs.ts";
@@ -132,7 +133,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    const message = error instanceof Error ? error.message : String(error);
+    const message = getErrorMessage(error);
     reportError(message.replace(/^pulumi\.InputPropertiesError: /, ""));
     return 1;
   }

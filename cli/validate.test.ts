@@ -27,7 +27,8 @@ function writeStack(name: string, members: number): void {
 }
 
 async function validate(...args: string[]) {
-  let [out, errors] = ["", ""];
+  let out = "";
+  let errors = "";
   const code = await run(["validate", ...args], {
     directory: folder,
     print: (text) => (out += text),

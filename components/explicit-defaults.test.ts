@@ -95,7 +95,8 @@ const planFirstNode = (args: Args) => planCluster(parseSpec({ ...cluster, ...arg
 const etcd = { consensus: { engine: "etcd" } };
 
 test("three-to-one: only the peers of the remaining member change if the engine is set explicitly", () => {
-  const [before, after] = [planFirstNode({ members: 3 }), planFirstNode({ members: 1, ...etcd })];
+  const before = planFirstNode({ members: 3 });
+  const after = planFirstNode({ members: 1, ...etcd });
   assert.deepEqual(rejectMigrations(before.config, after.config), []);
   assert.deepEqual(
     listChanges(nodeConfigSchema, before.config, after.config).map(({ path }) => path),

@@ -127,7 +127,8 @@ async function loadState(stack: string, project: string): Promise<StackState | F
 
 /** Checking the prerequisites before the first deployment is normal, so that is an error only if a deployment is required. */
 function describeEmptyState({ deployed }: StackState, stack: string, required: boolean): Finding {
-  const [name, state] = ["Deployment", required ? "failed" : "warning"] as const;
+  const name = "Deployment";
+  const state = required ? "failed" : "warning";
   if (deployed) return { name, state, found: `the stack ${stack} has no cluster and no shared DNS name to check` };
   const fix = `npx quorumkit start --stack ${stack}. If it is deployed, log in to its state backend (pulumi login)`;
   return { name, state, found: `the stack ${stack} is not deployed`, fix };

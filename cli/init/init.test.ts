@@ -20,7 +20,8 @@ afterEach(() => {
 });
 
 async function init(...args: string[]) {
-  let [out, errors] = ["", ""];
+  let out = "";
+  let errors = "";
   const code = await run(["init", ...args], {
     directory: folder,
     print: (text) => (out += text),

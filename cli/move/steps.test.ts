@@ -6,7 +6,8 @@ import { ApiError } from "../doctor/deployment/client.ts";
 import type { ClusterApi } from "./connect.ts";
 import { startMove, verifyMove } from "./steps.ts";
 
-const [listPath, backupPath] = ["/api/v1/backups?kind=full", "/api/v1/backups"];
+const listPath = "/api/v1/backups?kind=full";
+const backupPath = "/api/v1/backups";
 const log = (): void => undefined;
 const writable = { read_only: null };
 const readOnlyAt = (revision: number) => ({ read_only: { since: "2026-11-21T08:00:00Z", revision, moved_to: null } });

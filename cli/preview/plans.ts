@@ -52,7 +52,8 @@ export async function compareFiles(
   { before, inputs }: Baseline,
   after: StackSource,
 ): Promise<StackPreview> {
-  const [old, now] = [await readStack(before ?? { text: "" }), await readStack(after)];
+  const old = await readStack(before ?? { text: "" });
+  const now = await readStack(after);
   const result: StackPreview = {
     ...minimalPreview(stack, { verdict: "nothing", reason: "", basis: "files" }),
     warnings: now.problems.filter(({ severity }) => severity === "warning").map(describeProblem),
@@ -134,7 +135,8 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   const only = (finding: Finding, options: ClusterEvaluation["options"] = []): ClusterEvaluation => {
     return { findings: [finding], options, order: [], warnings: [] };
   };
-  const [from, to] = [before.spec.target.kind, after.spec.target.kind];
+  const from = before.spec.target.kind;
+  const to = after.spec.target.kind;
   if (from !== to)
     return only({ verdict: "unknown", reason: `target.kind changes from ${from} to ${to}. ${moveAdvice}.` });
   const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));

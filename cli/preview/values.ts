@@ -62,7 +62,8 @@ function compare(schema: Schema, option: string, before: unknown, after: unknown
   if (type === "section" || type.startsWith("map of ")) return compareFields(schema, option, before, after);
   const isLong = Math.max(whole.before.length, whole.after.length) > maxListLength;
   if (!type.startsWith("list of ") || !isLong) return [whole];
-  const [old, now] = [toList<string>(before), toList<string>(after)];
+  const old = toList<string>(before);
+  const now = toList<string>(after);
   return describeItems(option, listUncovered(now, old, isSame), listUncovered(old, now, isSame));
 }
 

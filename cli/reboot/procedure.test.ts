@@ -52,7 +52,10 @@ async function run(hosts: readonly DeployedHost[], names?: string[], unhealthy?:
   return { rebooted, error };
 }
 
-const [a, b, c, d] = [createHost("a"), createHost("b"), createHost("c"), createHost("d")] as const;
+const a = createHost("a");
+const b = createHost("b");
+const c = createHost("c");
+const d = createHost("d");
 const away = createHost("e", { isAway: true });
 
 test("hosts without a member go first, the leader goes last, and a host that is away is skipped", async () => {

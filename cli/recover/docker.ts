@@ -98,8 +98,18 @@ export function dockerPlatform(cluster: DockerCluster, { timeout, signal }: Wait
 function cloneOptions({ Name, Config, HostConfig, NetworkSettings }: Container): string[] {
   const [network = "none"] = Object.keys(NetworkSettings.Networks);
   return [
-    ...["--volumes-from", Name.replace(/^\//, ""), "--network", network, "--user", Config.User],
-    ...["--read-only", "--cap-drop", "ALL", "--security-opt", "no-new-privileges:true", "--no-healthcheck"],
+    "--volumes-from",
+    Name.replace(/^\//, ""),
+    "--network",
+    network,
+    "--user",
+    Config.User,
+    "--read-only",
+    "--cap-drop",
+    "ALL",
+    "--security-opt",
+    "no-new-privileges:true",
+    "--no-healthcheck",
     ...Object.entries(HostConfig.Tmpfs ?? {}).flatMap(([path, options]) => ["--tmpfs", `${path}:${options}`]),
   ];
 }

@@ -118,7 +118,8 @@ export async function runRecoveryStep(
 
 /** Runs `quorumkit-node recover --json`, and collects its output. */
 export async function runRecover(run: Platform["exec"], member: string, args: readonly string[]) {
-  let [stdout, stderr] = ["", ""];
+  let stdout = "";
+  let stderr = "";
   const code = await run(member, ["recover", ...args, "--json"], {
     stdout: (text) => (stdout += text),
     stderr: (text) => (stderr += text),

@@ -66,14 +66,18 @@ export function planCluster(spec: ClusterSpec, placement: Placement = {}): Plan 
  * same, so no target replaces anything.
  */
 function deriveMinimalConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
-  let [spec, configs] = [given, derive(given)];
+  let spec = given;
+  let configs = derive(given);
   for (const option of Object.keys(implicitDefaults)) {
     const path = option.split(".");
     if (valueAt(spec, path) === undefined) continue;
     const leaner = without(spec, path) as ClusterSpec;
     const others = derive(leaner);
     const unchanged = others.every((other, index) => listChanges(nodeConfigSchema, configs[index], other).length === 0);
-    if (unchanged) [spec, configs] = [leaner, others];
+    if (unchanged) {
+      spec = leaner;
+      configs = others;
+    }
   }
   return configs;
 }

@@ -27,7 +27,8 @@ function placementProblems(spec: ClusterSpec, engine: Engine): Problem[] {
     problems.push(engineProblem(engine, `${options.deployment}.placement`, "beside", want, reason));
   }
   if ((kind === "compose" || kind === "kubernetes" || runOn === "container") && engine.settings(spec).managed) {
-    const [want, reason] = ["false if nodes run in containers", `the node image does not include a ${title}`];
+    const want = "false if nodes run in containers";
+    const reason = `the node image does not include a ${title}`;
     problems.push(engineProblem(engine, `${options.settings}.managed`, true, want, reason));
   }
   return problems;

@@ -45,10 +45,8 @@ async function getPlainState(create: (args: object) => pulumi.ComponentResource,
 
 for (const [name, create] of Object.entries(targets)) {
   test(`encrypted-option-hides-outputs: ${name} hides the values that contain a secret, and no other output`, async () => {
-    const [one, other] = [
-      await getPlainState(create, secretsWith("walnut")),
-      await getPlainState(create, secretsWith("quince")),
-    ];
+    const one = await getPlainState(create, secretsWith("walnut"));
+    const other = await getPlainState(create, secretsWith("quince"));
     assert.deepEqual(one.whole, other.whole);
     const hidden = Object.keys(one.outputs).filter((output) => one.outputs[output] === "[secret]");
     assert.deepEqual(

@@ -29,7 +29,10 @@ async function getToken(address: Address, name: string | undefined, ...scopes: s
 test("pull, push and delete are separate permissions, in both APIs", async (t) => {
   const { address } = await startClockedNode(t, {}, { security });
   const login = (name: string) => new Client(address, basic(name));
-  const [node, ci, drop, janitor] = [login("node"), login("ci"), login("drop"), login("janitor")];
+  const node = login("node");
+  const ci = login("ci");
+  const drop = login("drop");
+  const janitor = login("janitor");
   const { digest } = await ci.pushImage("app", "v1");
   await drop.expect(201, "PUT", `${base}/app`, randomBytes(10));
   await node.pull("app", "v1");
@@ -138,7 +141,8 @@ test("revoking a key ends its tokens at once, and the challenge names only an ad
 
 test("tokens of one member work on the others, also without a quorum", async (t) => {
   const cluster = await startMembers(t, 3, { security });
-  const [first, last] = [cluster.setup("node-1"), cluster.setup("node-3")];
+  const first = cluster.setup("node-1");
+  const last = cluster.setup("node-3");
   await new Client(first, basic("ci")).pushImage("app", "v1");
   const { token } = await getToken(first, "node", "repository:app:pull");
   await new Client(last, { authorization: `Bearer ${token}` }).pull("app", "v1");

@@ -197,7 +197,8 @@ test("the registry API", async (t) => {
   });
 
   await t.test("an interrupted PATCH is rolled back", async () => {
-    const [first, second] = [randomBytes(100_000), randomBytes(300_000)];
+    const first = randomBytes(100_000);
+    const second = randomBytes(300_000);
     const path = await client.startUpload("rollback");
     await client.expect(202, "PATCH", path, first);
     const broken = client.begin("PATCH", path, randomBytes(200_000), { "content-length": second.length });
@@ -241,7 +242,9 @@ test("credentials are limited to their repositories", async (t) => {
   });
   const login = (name: string) =>
     new Client(node.setup, { authorization: `Basic ${btoa(`anyone:${name}-0123456789abcdef`)}` });
-  const [all, limited, anonymous] = [login("all"), login("b"), node.client];
+  const all = login("all");
+  const limited = login("b");
+  const anonymous = node.client;
   const secret = randomBytes(100);
   const digest = digestOf(secret);
   for (const name of ["a", "library/x", "bb"]) await all.pushImage(name, "v1", name === "a" ? secret : undefined);
@@ -276,7 +279,8 @@ test("credentials are limited to their repositories", async (t) => {
 
   const sign = async (ttl: string) =>
     String((await login("reader").expect(201, "POST", `${base}/a/-/signed-urls`, { ttl })).json["url"]);
-  const [url, brief] = [await sign("1h"), await sign("1s")];
+  const url = await sign("1h");
+  const brief = await sign("1s");
   assert.deepEqual((await anonymous.expect(200, "GET", url)).bytes, secret);
   for (const forged of [url.replace("/a/", "/b/"), url.replace("expires=1", "expires=2")])
     await anonymous.expect(403, "GET", forged);

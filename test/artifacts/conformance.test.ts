@@ -13,17 +13,35 @@ import { startBucket } from "./support.ts";
 /** The suite reports by API. It also passes if a registry lacks an API, so each one is checked. */
 const categories: Readonly<Record<string, readonly string[]>> = {
   pull: [
-    ...["Ping", "Blob get", "Blob get range", "Blob head"],
-    ...["Manifest get by digest", "Manifest get by tag", "Manifest head by digest", "Manifest head by tag"],
+    "Ping",
+    "Blob get",
+    "Blob get range",
+    "Blob head",
+    "Manifest get by digest",
+    "Manifest get by tag",
+    "Manifest head by digest",
+    "Manifest head by tag",
   ],
   push: [
-    ...["Blob push", "Blob post only", "Blob post put", "Blob chunked", "Blob streaming", "Blob mount"],
-    ...["Blob upload cancel", "Manifest put by digest", "Manifest put by tag", "Manifest put with subject"],
+    "Blob push",
+    "Blob post only",
+    "Blob post put",
+    "Blob chunked",
+    "Blob streaming",
+    "Blob mount",
+    "Blob upload cancel",
+    "Manifest put by digest",
+    "Manifest put by tag",
+    "Manifest put with subject",
   ],
   "content discovery": ["Tag listing", "Referrers"],
   "content management": [
-    ...["Tag delete", "Tag delete atomic", "Manifest delete", "Manifest delete atomic"],
-    ...["Blob delete", "Blob delete atomic"],
+    "Tag delete",
+    "Tag delete atomic",
+    "Manifest delete",
+    "Manifest delete atomic",
+    "Blob delete",
+    "Blob delete atomic",
   ],
 };
 

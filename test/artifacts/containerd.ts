@@ -10,7 +10,8 @@ import { until } from "../support/until.ts";
 /** Starts a containerd that uses only a temporary folder, and returns its socket. */
 export async function startContainerd(t: TestContext): Promise<string> {
   const folder = temporaryFolder();
-  const [socket, config] = [join(folder.path, "socket"), join(folder.path, "config.toml")];
+  const socket = join(folder.path, "socket");
+  const config = join(folder.path, "config.toml");
   await writeFile(
     config,
     `version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]`,

@@ -32,7 +32,8 @@ const connect = (url: string, password?: string) =>
   );
 
 async function startDockerRegistry(t: TestContext) {
-  const [folder, [port = 0]] = [folderFor(t), await freePorts(1)];
+  const folder = folderFor(t);
+  const [port = 0] = await freePorts(1);
   await writeFile(join(folder, "htpasswd"), htpasswd);
   const config = {
     version: 0.1,
@@ -76,7 +77,8 @@ async function startServer(t: TestContext, listener: RequestListener): Promise<s
 for (const { name, start } of topologies) {
   test(`${name}: containerd and Docker pull through it, also while docker-registry is down`, async (t) => {
     const upstream = await startDockerRegistry(t);
-    const [app, official] = [await upstream.push("team/app:v1"), await upstream.push("library/base:v1")];
+    const app = await upstream.push("team/app:v1");
+    const official = await upstream.push("library/base:v1");
     const common = { url: upstream.client.url, ...credential, tag_ttl: "0s" };
     const upstreams = [
       { ...common, registry: "registry.test:5000", repositories: ["team/*"] },
@@ -178,7 +180,8 @@ test("a full quota, a proxy's 404 and a new upstream hide nothing", async (t) =>
 test("it trusts an upstream's private CA only if it is configured, and follows no redirect to plain HTTP", async (t) => {
   const origin = (await startClockedNode(t)).client;
   const { certFile, keyFile } = await writeTestCertificate(folderFor(t));
-  const [cert, key] = [await readFile(certFile, "utf8"), await readFile(keyFile)];
+  const cert = await readFile(certFile, "utf8");
+  const key = await readFile(keyFile);
   const server = createTlsServer({ cert, key }, ({ url: path = "" }, response) => {
     if (path.endsWith("/plain")) response.writeHead(307, { location: origin.url + path }).end();
     else response.writeHead(200, { "content-type": manifestType }).end('{"schemaVersion":2,"layers":[]}');
@@ -199,7 +202,8 @@ test("it trusts an upstream's private CA only if it is configured, and follows n
 });
 
 test("it verifies digests, streams a blob while it arrives, and keeps its credential from other hosts", async (t) => {
-  const [good, wanted] = [randomBytes(4 * mebibyte), randomBytes(4 * mebibyte)];
+  const good = randomBytes(4 * mebibyte);
+  const wanted = randomBytes(4 * mebibyte);
   const resume = Promise.withResolvers<undefined>();
   const authorizations: unknown[] = [];
   const storage = await startServer(t, ({ headers, url }, response) => {

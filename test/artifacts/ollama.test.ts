@@ -19,8 +19,14 @@ async function pushModel(t: TestContext, model: string): Promise<void> {
   await writeFile(join(oras.folder, "model.gguf"), tinyModelFile(7, 5 * 2 ** 20));
   await writeFile(join(oras.folder, "config.json"), JSON.stringify({ model_format: "gguf", model_family: "llama" }));
   await oras.run(
-    ...["push", "--username", "anyone", "--password", keys.admin, `${model}:latest`],
-    ...["--config", "config.json:application/vnd.docker.container.image.v1+json"],
+    "push",
+    "--username",
+    "anyone",
+    "--password",
+    keys.admin,
+    `${model}:latest`,
+    "--config",
+    "config.json:application/vnd.docker.container.image.v1+json",
     "model.gguf:application/vnd.ollama.image.model",
   );
 }
@@ -46,13 +52,15 @@ async function startClient(t: TestContext) {
 
 for (const { name, start } of topologies) {
   test(`${name}: pulls a public model, also after removing it, and a private one only with its key`, async (t) => {
-    const [ollama, trusted] = [await startClient(t), await startClient(t)];
+    const ollama = await startClient(t);
+    const trusted = await startClient(t);
     const ollama_keys = [{ public_key: trusted.publicKey, repositories: ["team/*"] }];
     const host = await start(t, (external_url) => ({
       ...withAuth,
       artifacts: { ...withAuth["artifacts"], ollama_keys, external_url },
     }));
-    const [publicModel, privateModel] = [`${host}/library/tiny`, `${host}/team/tiny`];
+    const publicModel = `${host}/library/tiny`;
+    const privateModel = `${host}/team/tiny`;
     for (const model of [publicModel, privateModel, `${host}/other/tiny`]) await pushModel(t, model);
     await assert.rejects(ollama.pull(privateModel), /add .*ssh-ed25519 .* to artifacts.ollama_keys/);
     await assert.rejects(trusted.pull(`${host}/other/tiny`), /unauthorized/);

@@ -54,7 +54,9 @@ for (const { name, start } of topologies) {
 
 test("API keys, repository limits and anonymous pulls", async (t) => {
   const host = await startSingleNode(t, withAuth);
-  const [admin, team, anonymous] = [await createOras(t), await createOras(t), await createOras(t)];
+  const admin = await createOras(t);
+  const team = await createOras(t);
+  const anonymous = await createOras(t);
   const login = (oras: Client, key: string): Promise<string> => oras.run("login", "-u", "anyone", "-p", key, host);
   await assert.rejects(login(anonymous, "not-a-key-of-this-cluster"), /unauthorized/);
   await login(admin, keys.admin);

@@ -8,12 +8,14 @@ import { type Client, digestOf, manifestType } from "./support.ts";
 test("repeated requests have the same result", async (t) => {
   const { client, skipHours, listVersions } = await startClockedNode(t, { block_size: "64Ki" });
   const twice = async (status: number, ...request: Parameters<Client["send"]>) => {
-    const [first, second] = [await client.expect(status, ...request), await client.expect(status, ...request)];
+    const first = await client.expect(status, ...request);
+    const second = await client.expect(status, ...request);
     assert.deepEqual([second.headers.get("location"), second.bytes], [first.headers.get("location"), first.bytes]);
   };
 
   await t.test("a blob in one request, or streamed as Docker does", async () => {
-    const [whole, streamed] = [randomBytes(200_000), randomBytes(200_000)];
+    const whole = randomBytes(200_000);
+    const streamed = randomBytes(200_000);
     await twice(201, "PUT", `${await client.startUpload("blobs")}?digest=${digestOf(whole)}`, whole);
     const path = await client.startUpload("blobs");
     await twice(202, "PATCH", path, streamed);
@@ -23,7 +25,8 @@ test("repeated requests have the same result", async (t) => {
   });
 
   await t.test("two equal chunks are still two chunks", async () => {
-    const [chunk, path] = [randomBytes(1_000), await client.startUpload("blobs")];
+    const chunk = randomBytes(1_000);
+    const path = await client.startUpload("blobs");
     await twice(202, "PATCH", path, chunk);
     const digest = digestOf(Buffer.concat([chunk, chunk]));
     await client.expect(201, "PUT", `${path}?digest=${digest}`);
@@ -48,7 +51,8 @@ test("repeated requests have the same result", async (t) => {
   });
 
   await t.test("a conditional file needs an idempotency key, because a rival may have the same content", async () => {
-    const [bytes, condition] = [randomBytes(10), { "if-none-match": "*" }];
+    const bytes = randomBytes(10);
+    const condition = { "if-none-match": "*" };
     const keyed = { ...condition, "idempotency-key": "build 7" };
     const { json } = await client.expect(201, "PUT", `${base}/counter`, bytes, keyed);
     await client.reject(412, "precondition-failed", "PUT", `${base}/counter`, bytes, condition);

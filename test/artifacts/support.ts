@@ -120,7 +120,8 @@ export class Client {
     layer: Buffer = randomBytes(1_000),
     more = {},
   ): Promise<Descriptor> {
-    const [config, blob] = [await this.pushBlob(name, Buffer.from("{}")), await this.pushBlob(name, layer)];
+    const config = await this.pushBlob(name, Buffer.from("{}"));
+    const blob = await this.pushBlob(name, layer);
     return this.pushManifest(name, tag, { config, layers: [blob], ...more });
   }
 

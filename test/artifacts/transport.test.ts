@@ -62,7 +62,8 @@ for (const { name, start } of topologies) {
       const manifest = JSON.stringify({ ...fields, annotations: { note: "é".repeat(10_000) } }, null, 3);
       await writeFile(join(curl.folder, "blob"), blob);
       await writeFile(join(curl.folder, "manifest"), manifest);
-      const [blobPath, manifestPath] = [`/v2/app/blobs/${config.digest}`, `/v2/app/manifests/${digestOf(manifest)}`];
+      const blobPath = `/v2/app/blobs/${config.digest}`;
+      const manifestPath = `/v2/app/manifests/${digestOf(manifest)}`;
       const pushed = await pushBlob(curl, host, "blob", config.digest);
       assert.deepEqual([pushed.status, pushed.header("location")], [201, blobPath]);
       const put = ["--upload-file", "manifest", "--header", `Content-Type: ${manifestType}`];
@@ -87,7 +88,8 @@ for (const { name, start } of topologies) {
     });
 
     await t.test("an upload may outlast api.request_timeout and its token, in both APIs", async () => {
-      const [registry, files] = [createCurl(10), createCurl(10)];
+      const registry = createCurl(10);
+      const files = createCurl(10);
       // 15 seconds at this rate.
       const size = 15 * 400 * 1024;
       const slowly = ["--limit-rate", "400K"];

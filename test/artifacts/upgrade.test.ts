@@ -16,7 +16,8 @@ import { base } from "./clocked-node.ts";
 import { mebibyte, sign, SingleNode } from "./support.ts";
 
 test("the data and a backup of e01566e1 open whole, and its signatures stop being versions", async (t) => {
-  const [unpacked, folder] = [folderFor(t), await createBackupFolder(t)];
+  const unpacked = folderFor(t);
+  const folder = await createBackupFolder(t);
   await run("tar", ["-xf", await ensureOldPackage()], { cwd: unpacked });
   await symlink(join(root, "node_modules"), join(unpacked, "node_modules"));
   const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };

@@ -19,13 +19,13 @@ const containers: Record<string, (document: unknown, index: number) => object> =
 
 /** cfn-lint has no list of AWS managed policies, and the list in @pulumi/aws lacks these. Check each addition in AWS's reference. */
 const newerManagedPolicies = [
-  ...["AmazonEBSCSIDriverPolicyV2", "AmazonEC2ContainerRegistryPullOnly", "AmazonEKSWorkerNodeMinimalPolicy"],
-  ...[
-    "AmazonEKSBlockStoragePolicy",
-    "AmazonEKSComputePolicy",
-    "AmazonEKSLoadBalancingPolicy",
-    "AmazonEKSNetworkingPolicy",
-  ],
+  "AmazonEBSCSIDriverPolicyV2",
+  "AmazonEC2ContainerRegistryPullOnly",
+  "AmazonEKSWorkerNodeMinimalPolicy",
+  "AmazonEKSBlockStoragePolicy",
+  "AmazonEKSComputePolicy",
+  "AmazonEKSLoadBalancingPolicy",
+  "AmazonEKSNetworkingPolicy",
 ];
 
 const managedPolicyPrefix = "arn:aws:iam::aws:policy/";

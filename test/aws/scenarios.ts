@@ -21,7 +21,8 @@ const platformRegions = [
 ];
 
 function readStack(folder: string, stack: string) {
-  const [directory, file] = [join(root, folder), `Pulumi.${stack}.yaml`];
+  const directory = join(root, folder);
+  const file = `Pulumi.${stack}.yaml`;
   return readPlainStack(file, readFileSync(join(directory, file), "utf8"), directory).cluster;
 }
 

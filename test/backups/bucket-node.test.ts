@@ -17,7 +17,8 @@ test("a single node backs up to a bucket, and a separately stored key restores a
   t.after(() => buckets.stop());
   for (const name of ["backups", "elsewhere"]) await buckets.createBucket(name);
   const folder = folderFor(t);
-  const [passwordFile, keyFile] = [join(folder, "password"), join(folder, "recovery-key.txt")];
+  const passwordFile = join(folder, "password");
+  const keyFile = join(folder, "recovery-key.txt");
   await writeFile(passwordFile, password, { mode: 0o600 });
   const key = await generateX25519Identity();
   await writeFile(keyFile, `${key}\n`, { mode: 0o600 });

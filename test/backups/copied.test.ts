@@ -72,7 +72,8 @@ test(`after each file, restores the newest complete state and reports the rest (
 });
 
 test("a drill fails on a copy that stays empty, and reports the age of a stale copy", async (t) => {
-  const [source, copy] = [folderFor(t), folderFor(t)];
+  const source = folderFor(t);
+  const copy = folderFor(t);
   const [first, , third] = await backUp(source);
   assert.ok(first !== undefined && third !== undefined);
   const node = await createNodeSetup({ cluster: { name: "test" }, consensus: { engine: "embedded" } });

@@ -28,12 +28,14 @@ async function succeed(...words: string[]): Promise<string> {
 }
 
 test("backup.copies", async (t) => {
-  const [primary, offsite] = [await startS3Server(), await startS3Server()];
+  const primary = await startS3Server();
+  const offsite = await startS3Server();
   for (const server of [primary, offsite]) {
     t.after(() => server.stop());
     await server.createBucket("backups");
   }
-  const [directory, { passwordFile }] = [folderFor(t), await createBackupFolder(t)];
+  const directory = folderFor(t);
+  const { passwordFile } = await createBackupFolder(t);
   const copies = [
     { name: "offsite", ...bucketOf(offsite), checksums: true },
     { name: "nas", type: "filesystem", path: directory, prefix: "site/a" },

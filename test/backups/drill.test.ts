@@ -183,7 +183,8 @@ test("on SIGTERM, a drill stops its node and removes its folder", async (t) => {
     env: nodeEnvironment(),
     stdio: ["ignore", "ignore", "pipe"],
   });
-  let [output, signalled] = ["", false];
+  let output = "";
+  let signalled = false;
   child.stderr.on("data", (chunk: Buffer) => {
     output += chunk.toString();
     // Only once: a second signal terminates it immediately.

@@ -62,7 +62,8 @@ async function listBackups(nodes: RunningCluster, id: string) {
 }
 
 test("three nodes: if the leader is killed, no write acknowledged before the last interval is missing", async (t) => {
-  const [first, second] = [folderFor(t), folderFor(t)];
+  const first = folderFor(t);
+  const second = folderFor(t);
   const passwordFile = join(second, "password");
   await writeFile(passwordFile, `${password}\n`);
   const backupTo = (path: string) => ({
@@ -198,7 +199,8 @@ test("a clone of a running cluster with the same config does not write to its ba
   const folder = await createBackupFolder(t);
   const { storage } = folder.config["backup"] ?? {};
   const config = { cluster: { name: "test" }, backup: { enabled: true, drill: { enabled: false }, storage } };
-  const [original, copy] = [await createNodeSetup(config), await createNodeSetup(config)];
+  const original = await createNodeSetup(config);
+  const copy = await createNodeSetup(config);
   const start = async (setup: NodeSetup) => {
     const node = await spawnNode(setup);
     t.after(async () => {

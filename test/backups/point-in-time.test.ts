@@ -81,7 +81,8 @@ test(`${restores} restores to random times have every acknowledged write (seed $
   });
   await Promise.all(ids.map((id) => cluster.stop(id)));
 
-  const [config, dataDirectory] = [join(folder, "restored.yaml"), join(folder, "restored")];
+  const config = join(folder, "restored.yaml");
+  const dataDirectory = join(folder, "restored");
   const [port] = await freePorts(1);
   const node = { system: "coordinator", node: { id: "restored" }, cluster: { name: "test" }, api: { port } };
   await writeFile(config, stringify({ ...node, storage: { data_dir: dataDirectory }, backup }));
@@ -94,7 +95,9 @@ test(`${restores} restores to random times have every acknowledged write (seed $
     return new Set(rows.map(({ key }) => String(key).slice("kv/".length)));
   };
 
-  let [restored, refused, furthest] = [0, 0, 0];
+  let restored = 0;
+  let refused = 0;
+  let furthest = 0;
   while (restored < restores) {
     const at = begin + random.below(end - begin);
     const what = `seed ${testSeed}, ${new Date(at).toISOString()}`;

@@ -36,7 +36,8 @@ interface History {
 
 test(`${histories * restoresPerHistory} random restores (seed ${testSeed})`, async (t) => {
   const took = { embedded: [] as number[], etcd: [] as number[] };
-  let [keys, largest] = [0, 0];
+  let keys = 0;
+  let largest = 0;
   for (let number = 0; number < histories; number += 1) {
     const random = new Generator(testSeed + number);
     const { repository, moments } = await createHistory(t, random);

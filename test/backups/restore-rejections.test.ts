@@ -191,7 +191,8 @@ test("rejects nodes that have no local state", async (t) => {
 test("a restore killed at any point leaves the old or the new data intact, and the next restore cleans up", async (t) => {
   const folder = await createBackupFolder(t);
   const { file, data } = await createSingleNode(t, folder);
-  const [old, fresh] = [state(50), new Map([...state(3_000)].map(([key, value]) => [`${key}-new`, value]))];
+  const old = state(50);
+  const fresh = new Map([...state(3_000)].map(([key, value]) => [`${key}-new`, value]));
   const first = await backUpMap(folder, old);
   await backUpMap(folder, fresh, { revision: 101 });
   await expectRestore("--config", file, "--backup-id", first.id);

@@ -27,7 +27,8 @@ export interface CliResult {
 
 /** Runs the CLI in this process, with the same exit code and output as a separate process. */
 export async function run(...words: readonly string[]): Promise<CliResult> {
-  const [out, errors]: [string[], string[]] = [[], []];
+  const out: string[] = [];
+  const errors: string[] = [];
   const code = await main(words, {
     json: words.includes("--json"),
     out: (text) => out.push(text),

@@ -127,7 +127,8 @@ export async function measureFaultTolerance(seconds: number, program: string): P
   try {
     const passwordFile = join(folder, "password");
     await writeFile(passwordFile, "the password of the backups of a bench", { mode: 0o600 });
-    const [singleBackups, clusterBackups] = [join(folder, "lone"), join(folder, "cluster")];
+    const singleBackups = join(folder, "lone");
+    const clusterBackups = join(folder, "cluster");
     for (const backups of [singleBackups, clusterBackups]) await mkdir(backups);
     const single = await compare(setups.lone, seconds, createConfigs(singleBackups, passwordFile), program);
     const cluster = await compare(setups.members, seconds, createConfigs(clusterBackups, passwordFile), program);

@@ -12,7 +12,8 @@ export { kind };
 export async function generate(createClient: (address: string) => SendRequest): Promise<never> {
   const spread = addresses.split(",");
   const latencies: number[] = [];
-  let [next, refused] = [0, 0];
+  let next = 0;
+  let refused = 0;
   const before = process.cpuUsage();
   const begin = performance.now();
   const end = begin + Number(seconds) * 1_000;

@@ -22,7 +22,9 @@ interface Task {
 const types = 50;
 
 /** Requests per round: for most calls, for list pages, and for pages that scan a thousand tasks. */
-const [many, some, few] = [50, 20, 5];
+const many = 50;
+const some = 20;
+const few = 5;
 
 const keyPath = (index: number) => `/api/v1/kv/growth/${String(index).padStart(6, "0")}`;
 
@@ -84,12 +86,10 @@ export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
 /** Returns the write calls. Run in this order, they leave the number of pending tasks and keys unchanged. */
 export function createWriteCalls(node: GrowthNode, size: number): Call[] {
   const held: Task[] = [];
-  const [nextKey, nextSubmitted, nextClaimed, nextHeld] = [
-    createIndexSequence(size),
-    createIndexSequence(types),
-    createIndexSequence(types),
-    createIndexSequence(many),
-  ];
+  const nextKey = createIndexSequence(size);
+  const nextSubmitted = createIndexSequence(types);
+  const nextClaimed = createIndexSequence(types);
+  const nextHeld = createIndexSequence(many);
   const report = (action: string, task: Task | undefined) =>
     node.request(`/api/tasks/${task?.id ?? ""}/${action}`, post({ fencing_token: task?.claim.fencing_token }));
   return [

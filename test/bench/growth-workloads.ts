@@ -55,7 +55,9 @@ export async function fillGrape(node: GrowthNode, size: number): Promise<Call[]>
 
 /** Writes the records of `size` tagged images directly to the store, because pushing them would take a quarter of an hour. */
 export async function seedMaif(store: Pick<Store, "txn">, size: number): Promise<void> {
-  const [name, now, perTransaction] = ["growth", Date.now(), 25];
+  const name = "growth";
+  const now = Date.now();
+  const perTransaction = 25;
   const describeImage = (version: number): Operation[] => {
     const digest = toDigest(String(version));
     const references = ["base", `config ${version}`, `layer ${version}`].map(toDigest);

@@ -63,7 +63,8 @@ export async function runRounds(
   maxCount = 2 * count,
 ): Promise<Rounds> {
   const all = [...new Set(scenarios.flatMap(({ pids }) => pids))];
-  const [clean, disturbed]: [LoadStats[][], LoadStats[][]] = [[], []];
+  const clean: LoadStats[][] = [];
+  const disturbed: LoadStats[][] = [];
   for (let round = 0; clean.length < count && round < maxCount; round += 1) {
     const stats = new Map<Scenario | CustomScenario, LoadStats>();
     let worst = 0;

@@ -174,7 +174,8 @@ test("names the data that failed to load and shows the rest", async () => {
 
 test("shows names and reasons as text, and keeps a selected reason while the load changes", async () => {
   const fleet = createFleet(1, 1);
-  const [backend = assert.fail(), model = assert.fail()] = [fleet.backends[0], fleet.models[0]];
+  const backend = fleet.backends[0] ?? assert.fail();
+  const model = fleet.models[0] ?? assert.fail();
   const crash = `it logged a crash: ${hostile}\nSIGABRT`;
   Object.assign(backend, {
     id: hostile,

@@ -13,7 +13,8 @@ const folder = join(import.meta.dirname, "../../docs/images");
 const viewport = { width: 1440, height: 900 };
 
 /** In ms. The charts are captured a full window after the warm-up, when they no longer include the start of the cluster. */
-const [warmUp, chartWindow] = [60_000, 15 * 60_000];
+const warmUp = 60_000;
+const chartWindow = 15 * 60_000;
 
 /** Space around the cards in pixels. Less than the gap between two cards. */
 const margin = 11;

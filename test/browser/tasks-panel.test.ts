@@ -219,11 +219,9 @@ test("lists the limits of a type and its schedules, and opens a schedule's last 
 });
 
 test("explains a missing permission and changes nothing", async () => {
-  const [admin, reader, submitter] = [
-    "admin-token-4f1d0c7be2a95836",
-    "reader-key-b8e3715fa0c4d962",
-    "submit-key-0c4d962b8e3715fa",
-  ];
+  const admin = "admin-token-4f1d0c7be2a95836";
+  const reader = "reader-key-b8e3715fa0c4d962";
+  const submitter = "submit-key-0c4d962b8e3715fa";
   const keys = [
     { key: reader, name: "reader", permissions: ["readonly"] },
     { key: submitter, name: "shop", permissions: ["submitter"], task_types: ["mail"] },

@@ -64,7 +64,8 @@ test("pages, filters, searches and opens documents, and shows them as text", asy
 });
 
 test("shows a tenant only its own documents", async () => {
-  const [admin, key] = ["admin-token-4f1d0c7be2a95836", "tenant-key-b8e3715fa0c4d962"];
+  const admin = "admin-token-4f1d0c7be2a95836";
+  const key = "tenant-key-b8e3715fa0c4d962";
   const tenant = { key, name: "acme", permissions: ["data:read"], filter: { tenant: "acme" } };
   await using node = await startNode({
     system: "grape",

@@ -27,7 +27,8 @@ test("a member with a full disk reports it and recovers once there is space, whi
   // Leave less space than the database will grow by.
   await writeFile(filling, Buffer.alloc(bavail * bsize - 2_000_000));
   const full = nodes.readiness("node-3", ({ reasons }) => /etcd-disk-full/.test(reasons.join("\n")));
-  let [noticed, written] = [false, 0];
+  let noticed = false as boolean;
+  let written = 0;
   void full.finally(() => {
     noticed = true;
   });

@@ -14,7 +14,8 @@ import { until } from "../support/until.ts";
 const dataLimit = 360_000;
 
 /** Range and step of range queries, in seconds. */
-const [back, step] = [60, 5];
+const back = 60;
+const step = 5;
 
 const spec = readClusterSpec({ name: "observed", system: "coordinator", members: 3 }).value;
 assert.ok(spec !== undefined);

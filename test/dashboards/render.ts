@@ -26,7 +26,8 @@ import { draw } from "./render/draw.ts";
 import { models, startArtifactLoad, startInferenceLoad, startTaskLoad, startVectorLoad } from "./render/load.ts";
 
 /** In seconds: the time under load before the pictures begin, and the time that they show. */
-const [warmUp, duration] = [35, 150];
+const warmUp = 35;
+const duration = 150;
 
 const loads = {
   coordinator: startTaskLoad,

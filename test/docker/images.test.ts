@@ -21,10 +21,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 
 /** As the targets run containers: non-root, read-only, without capabilities and without privilege escalation. */
-const confined = [
-  ...["--network", "none", "--read-only", "--cap-drop", "ALL"],
-  ...["--security-opt", "no-new-privileges"],
-];
+const confined = ["--network", "none", "--read-only", "--cap-drop", "ALL", "--security-opt", "no-new-privileges"];
 const resources = new AsyncDisposableStack();
 const folder = temporaryFolder();
 let docker: Docker;
@@ -53,8 +50,15 @@ async function runIn(
 ): Promise<string> {
   const [program = "", ...args] = command;
   const { code, stdout, stderr } = await tryRun("docker", [
-    ...["--host", docker.host, "run", "--rm", ...options, "--entrypoint", program],
-    ...[image, ...args],
+    "--host",
+    docker.host,
+    "run",
+    "--rm",
+    ...options,
+    "--entrypoint",
+    program,
+    image,
+    ...args,
   ]);
   assert.equal(code, 0, `${command.join(" ")}: ${stdout}${stderr}`);
   return `${stdout}${stderr}`;
@@ -214,8 +218,15 @@ test("third-party images exist under the names in the schema, with the official 
     assert.equal(images[kind]?.name, names[kind]);
     assert.deepEqual((await getImageConfig(names[kind])).Entrypoint, [program]);
     const { stdout, stderr } = await tryRun("docker", [
-      ...["--host", docker.host, "run", "--rm", ...confined, "--user", "65534:65534"],
-      ...[names[kind], "--version"],
+      "--host",
+      docker.host,
+      "run",
+      "--rm",
+      ...confined,
+      "--user",
+      "65534:65534",
+      names[kind],
+      "--version",
     ]);
     assert.match(`${stdout}${stderr}`, /version/, names[kind]);
   }
@@ -247,17 +258,33 @@ test("the Grafana substitute is healthy only with data sources and dashboards, a
   for (const [name, content] of Object.entries(files)) write(join(provisioned, name), content);
   const container = `grafana-${process.pid}`;
   await docker.docker(
-    ...["run", "--detach", "--name", container, ...confined, "--tmpfs", "/var/lib/grafana:mode=1777"],
-    ...["--env", "SOURCE=http://prometheus:9090"],
-    ...["--volume", `${provisioned}/provisioning:/etc/grafana/provisioning:ro`],
-    ...["--volume", `${provisioned}/dashboards:/dashboards:ro`],
+    "run",
+    "--detach",
+    "--name",
+    container,
+    ...confined,
+    "--tmpfs",
+    "/var/lib/grafana:mode=1777",
+    "--env",
+    "SOURCE=http://prometheus:9090",
+    "--volume",
+    `${provisioned}/provisioning:/etc/grafana/provisioning:ro`,
+    "--volume",
+    `${provisioned}/dashboards:/dashboards:ro`,
     grafana.name,
   );
   try {
     const ask = (path: string) =>
       tryRun("docker", [
-        ...["--host", docker.host, "exec", container],
-        ...["wget", "-q", "-O", "-", `http://127.0.0.1:3000${path}`],
+        "--host",
+        docker.host,
+        "exec",
+        container,
+        "wget",
+        "-q",
+        "-O",
+        "-",
+        `http://127.0.0.1:3000${path}`,
       ]);
     await until("it answers", 60_000, async () => ((await ask("/api/health")).code === 0 ? true : undefined));
     assert.deepEqual(JSON.parse((await ask("/api/provisioned")).stdout), {

@@ -75,7 +75,8 @@ test("a preview lists what is exposed to whom, and how to keep it open", async (
 
 test("remote clients need a credential and TLS, and nodes see their real addresses", async () => {
   await compose.up(changes());
-  const [ca, token] = [await output("caCertificate"), await output("adminToken")];
+  const ca = await output("caCertificate");
+  const token = await output("adminToken");
   const status = (path: string, headers = {}) => httpsGet(https, path, headers, ca).then((response) => response.status);
   assert.equal(await status("/api/v1/kv"), 401);
   assert.equal(await status("/api/v1/kv", { authorization: `Bearer ${token}` }), 200);
@@ -104,7 +105,8 @@ test("doctor verifies the load balancer's certificate and writes through it", as
 });
 
 test("the monitoring UIs require a password", async () => {
-  const [ca, password] = [await output("caCertificate"), await output("grafanaPassword")];
+  const ca = await output("caCertificate");
+  const password = await output("grafanaPassword");
   const authorization = `Basic ${btoa(`admin:${password}`)}`;
   const { prometheus, alertmanager, grafana } = compose.ports;
   for (const [port, path] of [

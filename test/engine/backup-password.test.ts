@@ -22,7 +22,8 @@ for (const members of [1, 3]) {
   test(`with members: ${members}, pulumi up succeeds only when every location has revoked the old password`, async (t) => {
     const project = await createProject();
     t.after(() => project.remove());
-    const [primary, copy] = [join(project.directory, "primary"), join(project.directory, "nas")];
+    const primary = join(project.directory, "primary");
+    const copy = join(project.directory, "nas");
     const base = await freePortBlock(5, 10, members);
     const api = `http://127.0.0.1:${base}/api/v1`;
     const stack = await project.stack(name);

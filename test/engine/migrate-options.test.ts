@@ -75,7 +75,8 @@ async function check({ type, inputs }: Resource, olds: Properties | undefined): 
 }
 
 async function checkUpdate(before: Properties, after: Properties): Promise<string> {
-  const [olds, news] = [await register(before), await register(after)];
+  const olds = await register(before);
+  const news = await register(after);
   const results = news.map((resource) =>
     check(resource, olds.find(({ type, name }) => type === resource.type && name === resource.name)?.inputs),
   );

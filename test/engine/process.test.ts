@@ -267,8 +267,17 @@ test("a running node can be imported by the path of its config file", async () =
   const { pid } = await node();
   await project.pulumi("state", "delete", await urn(processType), "--target-dependents", "--yes", "--stack", name);
   const { code, text } = await project.pulumi(
-    ...["import", processType, "cluster-process", configFile, "--parent", `cluster=${await urn(componentType)}`],
-    ...["--yes", "--generate-code=false", "--protect=false", "--stack", name],
+    "import",
+    processType,
+    "cluster-process",
+    configFile,
+    "--parent",
+    `cluster=${await urn(componentType)}`,
+    "--yes",
+    "--generate-code=false",
+    "--protect=false",
+    "--stack",
+    name,
   );
   assert.equal(code, 0, text);
   const state = await project.readBackend();

@@ -109,7 +109,8 @@ function accepts(index: number, files: Files): Promise<boolean> {
 }
 
 test("rotates the CA without restarting the nodes, and finally trusts only the new one", async (t) => {
-  const [old, running] = [await readCertificates("keys-1"), await pids()];
+  const old = await readCertificates("keys-1");
+  const running = await pids();
   for (const [index] of ids.entries()) assert.equal(await accepts(index, old), true);
   await replace(t, "-certificates");
   const now = await readCertificates("keys-1");
@@ -122,7 +123,8 @@ test("rotates the CA without restarting the nodes, and finally trusts only the n
 });
 
 test("rotates the join token in the same way", async (t) => {
-  const [old, running] = [await readNodeFile("keys-1", "join-token"), await pids()];
+  const old = await readNodeFile("keys-1", "join-token");
+  const running = await pids();
   await replace(t, "-token");
   const now = await readNodeFile("keys-1", "join-token");
   assert.notEqual(now, old);
@@ -139,7 +141,8 @@ test("rotates the join token in the same way", async (t) => {
 });
 
 test("replaces all credentials of a stolen node at once, so its files no longer grant access", async (t) => {
-  const [old, token] = [await readCertificates("keys-3"), await readNodeFile("keys-3", "admin-token")];
+  const old = await readCertificates("keys-3");
+  const token = await readNodeFile("keys-3", "admin-token");
   await replace(t, "-certificates", "-token", "-admin-token", "-backup-password");
   const now = await readCertificates("keys-3");
   const status = async (index: number, credential: string) => {

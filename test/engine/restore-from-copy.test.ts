@@ -16,7 +16,8 @@ const heading = "Restore from a copy";
 test("a new cluster is restored from a copy, and continues it", async (t) => {
   const scenario = await DisasterRecovery.open(t);
   const { project, buckets } = scenario;
-  const [offsite, replacement] = [await startS3Server(), await startS3Server()];
+  const offsite = await startS3Server();
+  const replacement = await startS3Server();
   for (const server of [offsite, replacement]) t.after(() => server.stop());
   await offsite.createBucket("acme-offsite");
   await replacement.createBucket("acme-backups-new");

@@ -39,14 +39,12 @@ test("commands that run without Pulumi parse every scalar as Pulumi does", async
       " ",
     ),
     ..."2027-01-01 2027-1-2 2027-02-30 2027-12-31T23:59:59Z 2027-12-31t1:2:3.120+05:45 2027-12-31T23:59:59".split(" "),
-    ...[
-      "2027-12-31 23:59:59",
-      '"07001"',
-      "!!str 12",
-      "&a { x: 1, y: 2 }",
-      "{ y: 3, <<: *a }",
-      "{ 1_2: a, 2027-01-01: b }",
-    ],
+    "2027-12-31 23:59:59",
+    '"07001"',
+    "!!str 12",
+    "&a { x: 1, y: 2 }",
+    "{ y: 3, <<: *a }",
+    "{ 1_2: a, 2027-01-01: b }",
   ];
   const text = `config:\n  words:\n${words.map((word) => `    - ${word}\n`).join("")}`;
   await project.stack("words");
@@ -83,7 +81,9 @@ test("config-file-option: errors point to that file, and the stack needs no file
 });
 
 test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-outputs: the state encrypts only secrets", async () => {
-  const [name, bucket, token] = ["hidden", "hidden-bucket-name", "correct-horse-battery-staple"];
+  const name = "hidden";
+  const bucket = "hidden-bucket-name";
+  const token = "correct-horse-battery-staple";
   const stack = await project.stack(name);
   const storage = `{ <<: { bucket: { secure: ${await project.encrypt(name, bucket)} } } }`;
   const own = join(project.directory, "stacks", `Pulumi.${name}.yaml`);

@@ -102,7 +102,8 @@ test("a project and its tools are packed, and deployed in another home directory
 
 test("uninstalling a local stack leaves no process and no file", async (t) => {
   const folder = temporaryFolder().path;
-  const [home, project] = [join(folder, "home"), join(folder, "orders")];
+  const home = join(folder, "home");
+  const project = join(folder, "orders");
   const { cli, pluginFolders } = await ensureTools();
   const env = createEnvironment(home, [dirname(cli), ...pluginFolders, process.env["PATH"] ?? ""]);
   const nodeDirectory = join(env.XDG_STATE_HOME, "quorumkit", "orders", "dev", "orders");

@@ -49,7 +49,8 @@ test(
 
     await t.test("two hang: neither is restarted without a quorum, and then only one", async () => {
       await faulty.waitForFreeBudget(leader);
-      const [first, second] = [await faulty.etcdPid(follower), await faulty.etcdPid(other)];
+      const first = await faulty.etcdPid(follower);
+      const second = await faulty.etcdPid(other);
       const from = new Map(nodes.others().map((id) => [id, faulty.logLength(id)]));
       process.kill(first, "SIGSTOP");
       process.kill(second, "SIGSTOP");

@@ -157,7 +157,8 @@ test("every option applies immediately, by file and SIGHUP or by API, and is log
   assert.ok(options.length >= 38, `the schema has ${options.length} options`);
   for (const option of options) {
     const name = `fault_tolerance.${option.path.join(".")}`;
-    const [before, after] = [getStartValue(option), otherValue(option)];
+    const before = getStartValue(option);
+    const after = otherValue(option);
     assert.notEqual(after, before, name);
     await reloaded.write(withValue(option.path, after));
     const { msg, changes } = await reloaded.reloadBySignal();

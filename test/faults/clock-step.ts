@@ -91,13 +91,16 @@ async function findVdso(pid: number): Promise<MemoryRange> {
 function parseSymbols(image: Buffer): Map<string, { offset: number; size: number }> {
   const number = (at: number): number => Number(image.readBigUInt64LE(at));
   const sections = number(40);
-  const [sectionSize, count] = [image.readUInt16LE(58), image.readUInt16LE(60)];
+  const sectionSize = image.readUInt16LE(58);
+  const count = image.readUInt16LE(60);
   const symbols = new Map<string, { offset: number; size: number }>();
   for (let index = 0; index < count; index += 1) {
     const section = sections + index * sectionSize;
     const isDynamicSymbols = image.readUInt32LE(section + 4) === 11;
     if (!isDynamicSymbols) continue;
-    const [first, length, each] = [number(section + 24), number(section + 32), number(section + 56)];
+    const first = number(section + 24);
+    const length = number(section + 32);
+    const each = number(section + 56);
     const names = number(sections + image.readUInt32LE(section + 40) * sectionSize + 24);
     for (let symbol = first; symbol < first + length; symbol += each) {
       const name = names + image.readUInt32LE(symbol);

@@ -105,7 +105,8 @@ export class Cluster {
 
   /** Spawns a member's process without waiting for readiness. */
   async launch(member: Member): Promise<ChildProcess> {
-    const [log, errors] = [await open(member.logFile, "a"), await open(`${member.logFile}.errors`, "a")];
+    const log = await open(member.logFile, "a");
+    const errors = await open(`${member.logFile}.errors`, "a");
     try {
       const command = this.commandOn(member, "start", "--config", member.configFile);
       const enter = member.group === undefined ? ":" : `echo $$ > ${member.group.processesFile}`;

@@ -40,7 +40,9 @@ export const corruptedDatabase = corruptionFault("damaged data file", async (mem
 });
 
 /** bbolt's first two pages each hold a meta record after the page header. */
-const [pageSize, metaOffset, metaSize] = [4096, 16, 64];
+const pageSize = 4096;
+const metaOffset = 16;
+const metaSize = 64;
 
 /** Changes records so that they remain readable. Only a comparison with other members can detect this. */
 export const alteredRecords = corruptionFault("changed records in the data file", async (member, random) => {

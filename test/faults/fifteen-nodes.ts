@@ -149,7 +149,8 @@ class Run {
 
   async #put(node: Member): Promise<string> {
     this.#written += 1;
-    const [key, value] = [`fifteen/${this.#written}`, `${node.id}.${this.#written}`];
+    const key = `fifteen/${this.#written}`;
+    const value = `${node.id}.${this.#written}`;
     const { said: summary } = await request(node, `/api/v1/kv/${key}`, { method: "PUT", body: value });
     if (summary === "200") this.acknowledged.set(key, value);
     return summary;

@@ -120,7 +120,8 @@ class Writers {
 
   async #write(member: Member): Promise<void> {
     for (let number = 1; !this.#ended; number += 1) {
-      const [key, value] = [`${prefix}${member.id}/${number}`, `${member.id}.${number}`];
+      const key = `${prefix}${member.id}/${number}`;
+      const value = `${member.id}.${number}`;
       this.tried.add(key);
       const revision = await put(member, key, value).catch(() => undefined);
       if (revision !== undefined) this.#acknowledged.push({ key, value, revision });
@@ -220,7 +221,8 @@ async function findDiscrepancies(
   acknowledged: readonly Write[],
   covered: number,
 ): Promise<{ missing: string[]; surplus: string[] }> {
-  const [missing, surplus]: [string[], string[]] = [[], []];
+  const missing: string[] = [];
+  const surplus: string[] = [];
   const later = new Set(acknowledged.filter(({ revision }) => revision > covered).map(({ key }) => key));
   for (const member of cluster.members) {
     const entries = await listEntries(member, prefix);

@@ -83,7 +83,9 @@ before(async () => {
 after(() => cleanup.disposeAsync());
 
 test("a busy port, a full disk and a skewed clock name their hosts, and no host is changed", async () => {
-  const [busy, full, skewed] = [at(0).host, at(1).host, at(2).host];
+  const busy = at(0).host;
+  const full = at(1).host;
+  const skewed = at(2).host;
   await busy.run("systemd-run --unit=busy systemd-socket-activate --listen=2380 true");
   await full.run("mkdir /srv/data; mount -t tmpfs -o size=1m tmpfs /srv/data");
   // The hosts share the kernel's clock.
@@ -204,7 +206,8 @@ test("a config that the load balancer rejects fails the update, and the previous
 
 test("the load balancers switch to the certificate that certbot's hook has installed, and back", async (t) => {
   const { certFile, keyFile } = await writeTestCertificate(folderFor(t));
-  const [chain, key] = [await readFile(certFile, "utf8"), await readFile(keyFile, "utf8")];
+  const chain = await readFile(certFile, "utf8");
+  const key = await readFile(keyFile, "utf8");
   for (const { host } of [at(0), at(1)]) {
     await host.run(`cd "$(mktemp -d)"; printf %s ${shellQuote(chain)} > fullchain.pem; printf %s ${shellQuote(key)} > privkey.pem
       RENEWED_LINEAGE=$PWD sh -ec ${shellQuote(findCommands("security", "RENEWED_LINEAGE"))}`);
@@ -226,7 +229,8 @@ test("the load balancers switch to the certificate that certbot's hook has insta
 });
 
 test("a running member keeps its address, and moves to a new name with its load balancer", async () => {
-  const [list, added] = [stack.list, await takeHost(["member", "load-balancer"])];
+  const list = stack.list;
+  const added = await takeHost(["member", "load-balancer"]);
   const old = at(0);
   await stack.setHosts(list.with(0, { ...added, name: old.name }));
   assert.match(await expectFailure("preview"), /host 1 \(\S+\) still runs its member/);

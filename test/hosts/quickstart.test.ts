@@ -29,7 +29,9 @@ const checkListeners = `npx() {
 
 test("the quick start for Linux hosts", async (t) => {
   await using network = await createHostNetwork();
-  const [a, b, c] = [await network.addHost(), await network.addHost(), await network.addHost()];
+  const a = await network.addHost();
+  const b = await network.addHost();
+  const c = await network.addHost();
   await addAlertmanagerTemplates(c);
   const folder = folderFor(t);
   const config = join(folder, "ssh_config");

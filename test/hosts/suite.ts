@@ -122,7 +122,8 @@ async function updateWhileAway({ stack }: HostDeployment): Promise<Member> {
 }
 
 async function addGateway({ stack, load }: HostDeployment): Promise<Member> {
-  const [members, gateway] = [stack.list, { ...(await stack.takeHost()), roles: ["gateway"] }];
+  const members = stack.list;
+  const gateway = { ...(await stack.takeHost()), roles: ["gateway"] };
   await stack.setHosts([...members, gateway]);
   await stack.up({});
   await load.verify([connect(stack.toNode(gateway))]);

@@ -93,7 +93,8 @@ test("a node enforces its model server's concurrency limit for requests from all
 test("unloads a model through another node, even if its model server is full", async (t) => {
   const loaded = { ...only("two:1b"), loaded: ["two:1b"] };
   const cluster = await GatewayCluster.start(t, [{}, loaded, {}], { maxConcurrent: 1 });
-  const [client, mock] = [cluster.client("node-1"), cluster.mock("node-2")];
+  const client = cluster.client("node-1");
+  const mock = cluster.mock("node-2");
   mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
   const abort = new AbortController();
   const chat = { ...bothApis[0].body, model: "two:1b" };

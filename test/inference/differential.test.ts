@@ -19,7 +19,8 @@ test("the gateway behaves like the Ollama behind it", async (t) => {
   // Health checks are rare, so that they cannot hide a stale catalog.
   const more = { fault_tolerance: { redundancy: { enabled: false }, health_check_interval: "5m" } };
   const gateway = await Gateway.start(t, { mocks: {}, servers: { a: server.url }, more });
-  const [direct, through] = [createClients(server.url), createClients(gateway.url)];
+  const direct = createClients(server.url);
+  const through = createClients(gateway.url);
 
   for (const [api, cases] of Object.entries({ ollama: ollamaCases, openai: openAiCases, anthropic: anthropicCases })) {
     for (const each of cases) await t.test(`${api}: ${each.name}`, () => compare(each, direct, through));

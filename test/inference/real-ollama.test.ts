@@ -72,10 +72,8 @@ test("clients", async (t) => {
       for (const wish of [undefined, { include_usage: false }, { include_usage: true }]) {
         const before = await counted();
         const body = { model: "tiny", ...text, temperature: 0, max_tokens: 8, stream: true, stream_options: wish };
-        const [through, plain] = [
-          await gateway.send(path, body).then(withoutVolatileFields),
-          await direct.send(path, body).then(withoutVolatileFields),
-        ];
+        const through = await gateway.send(path, body).then(withoutVolatileFields);
+        const plain = await direct.send(path, body).then(withoutVolatileFields);
         assert.equal(through, plain);
         assert.equal((await counted()) - before, whole.prompt_eval_count + whole.eval_count, path);
       }

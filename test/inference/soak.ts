@@ -60,8 +60,11 @@ const kinds = [
   ...Array.from({ length: 8 }, () => "stream" as const),
   ...Array.from({ length: 6 }, () => "whole" as const),
   ...Array.from({ length: 2 }, () => "embed" as const),
-  ...(["hang-up", "hang-up", "unknown-model", "malformed"] as const),
-];
+  "hang-up",
+  "hang-up",
+  "unknown-model",
+  "malformed",
+] as const;
 type Kind = (typeof kinds)[number];
 
 /**

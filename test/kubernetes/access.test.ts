@@ -66,8 +66,12 @@ test("nodes see the clients' real addresses", async () => {
     return log.split("\n").findLast((line) => line.includes('"outcome":"unauthorized"'));
   });
   const balancers = await stack.kubectl(
-    ...["get", "pods", "--selector", "app.kubernetes.io/component=load-balancer"],
-    ...["--output", "jsonpath={.items[*].status.podIP}"],
+    "get",
+    "pods",
+    "--selector",
+    "app.kubernetes.io/component=load-balancer",
+    "--output",
+    "jsonpath={.items[*].status.podIP}",
   );
   const { from } = JSON.parse(rejection) as { from: string };
   assert.ok(!balancers.split(" ").includes(from), `${from} is a load balancer`);

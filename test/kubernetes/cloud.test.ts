@@ -21,7 +21,9 @@ before(async () => {
   kubernetes = await startKubernetes({ nodes: 1 });
   resources.defer(() => kubernetes.stop());
   const start = async () => resources.adopt(await startWebhook(kubernetes.hostAddress), ({ stop }) => stop());
-  [onCall, watchdog, unlisted] = [await start(), await start(), await start()];
+  onCall = await start();
+  watchdog = await start();
+  unlisted = await start();
   const metadata = { name: "hook", namespace: "default", labels: { app: "hook" } };
   const container = { name: "hook", image: podImage, imagePullPolicy: "Never", args: ["serve", ":8080", "/data/file"] };
   const volumeMounts = [{ name: "data", mountPath: "/data" }];
@@ -97,8 +99,12 @@ test("Alertmanager reaches a Service that forwards to a different port", async (
 
 test("an address that is not a client reaches only the health check port, which serves nothing", async () => {
   const address = await stack.kubectl(
-    ...["get", "pods", "--selector", "app.kubernetes.io/component=load-balancer"],
-    ...["--output", "jsonpath={.items[0].status.podIP}"],
+    "get",
+    "pods",
+    "--selector",
+    "app.kubernetes.io/component=load-balancer",
+    "--output",
+    "jsonpath={.items[0].status.podIP}",
   );
   const urls = { api: `http://${address}/health`, check: `http://${address}:8088/stub_status` };
   assert.deepEqual(await findReachable(kubernetes, urls), ["check"]);

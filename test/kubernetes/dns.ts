@@ -22,7 +22,8 @@ export async function startDnsServer(kubernetes: KubernetesClient): Promise<DnsS
     publish: async () => {
       const json = await kubernetes.kubectl("get", "services", "--all-namespaces", "--output", "json");
       for (const { metadata, status } of (JSON.parse(json) as { items: Service[] }).items) {
-        const [name, address] = [metadata.annotations?.[hostnameAnnotation], status.loadBalancer?.ingress?.[0]?.ip];
+        const name = metadata.annotations?.[hostnameAnnotation];
+        const address = status.loadBalancer?.ingress?.[0]?.ip;
         if (name !== undefined && address !== undefined) addresses.set(name, address);
       }
     },

@@ -30,7 +30,8 @@ before(async () => {
     resources.defer(() => stack.remove());
     return stack;
   };
-  [west, witness] = [await open("us-west"), await open("eu-west")];
+  west = await open("us-west");
+  witness = await open("eu-west");
   await Promise.all([west.up(), witness.up()]);
   await names.publish();
 });

@@ -113,7 +113,8 @@ test("added annotations, labels and the replicas of an autoscaler are not drift"
 });
 
 test("a plain up repairs changed objects, and restarts no member", async () => {
-  const [original, pods] = [await readFields(), await stack.uids()];
+  const original = await readFields();
+  const pods = await stack.uids();
   await changeByHand();
   const text = await succeed("up", "--yes");
   assert.match(text, /repairs Service orders-public, which was changed outside Pulumi: spec\.selector\.track/);

@@ -123,9 +123,19 @@ async function pushImage(t: TestContext, image: string, key: string): Promise<st
   const [worker] = kubernetes.workers;
   assert.ok(worker);
   const command = [
-    ...[await ensureOras(), "push", image, "--username", "ci", "--password-stdin"],
-    ...["--ca-file", "/etc/containerd/certs.d/maif.internal/ca.crt", "--format", "json", "--disable-path-validation"],
-    ...["--config", `${config}:application/vnd.oci.image.config.v1+json`],
+    await ensureOras(),
+    "push",
+    image,
+    "--username",
+    "ci",
+    "--password-stdin",
+    "--ca-file",
+    "/etc/containerd/certs.d/maif.internal/ca.crt",
+    "--format",
+    "json",
+    "--disable-path-validation",
+    "--config",
+    `${config}:application/vnd.oci.image.config.v1+json`,
     `${join(folder, "image", "layer.tar")}:application/vnd.oci.image.layer.v1.tar`,
   ];
   const printed = await worker.machine.run(command, { input: key, env: { PATH: process.env["PATH"], HOME: folder } });

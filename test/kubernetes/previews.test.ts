@@ -52,7 +52,8 @@ async function assertPrediction(
 ): Promise<StackPreview> {
   const previewed = await preview();
   assert.equal(previewed.verdict, verdict, previewed.reason);
-  const [pods, leader] = [await stack.pods(), await stack.leader(address)];
+  const pods = await stack.pods();
+  const leader = await stack.leader(address);
   const client = new SteadyClient(name, () => [address]);
   await client.waitForWrites(10);
   const { code, text } = await up();

@@ -52,7 +52,8 @@ before(async () => {
   resources.defer(() => buckets.stop());
   names = await startDnsServer(kubernetes);
   resources.defer(names.stop);
-  [west, east] = [await open("us-west"), await open("us-east")];
+  west = await open("us-west");
+  east = await open("us-east");
 });
 
 after(() => resources.disposeAsync());

@@ -47,7 +47,8 @@ export async function getOutput(stack: KubernetesStack, name: string): Promise<s
 
 /** Creates a client for one region. It uses the endpoint's hostname, and the CA and token of the stack `trusted`. */
 export async function createRegionClient(stack: KubernetesStack, trusted = stack) {
-  const [ca, token] = [await getOutput(trusted, "caCertificate"), await getOutput(trusted, "adminToken")];
+  const ca = await getOutput(trusted, "caCertificate");
+  const token = await getOutput(trusted, "adminToken");
   return createClient(stack, { servername: `${stack.place.cluster}.coordinator.example.com`, ca, token });
 }
 

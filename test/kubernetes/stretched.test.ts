@@ -26,7 +26,9 @@ before(async () => {
   resources.defer(() => kubernetes.stop());
   names = await startDnsServer(kubernetes);
   resources.defer(names.stop);
-  [west, east, eu] = [await open("us-west"), await open("us-east"), await open("eu-west")];
+  west = await open("us-west");
+  east = await open("us-east");
+  eu = await open("eu-west");
 });
 
 after(() => resources.disposeAsync());
@@ -54,7 +56,8 @@ test("each region starts independently, and then they form one cluster", async (
   );
   await names.publish();
   await waitForUnreachable(0);
-  const [write, read] = [await createRegionClient(west), await createRegionClient(eu, west)];
+  const write = await createRegionClient(west);
+  const read = await createRegionClient(eu, west);
   assert.equal((await write("/api/v1/kv/order", { value: "everywhere" })).status, 200);
   await until("eu-west has the write", 180_000, async () => {
     return (await read("/api/v1/kv/order")).text.includes("everywhere") || undefined;

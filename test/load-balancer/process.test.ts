@@ -98,7 +98,10 @@ test("SIGHUP reloads changed files, and rejects a config that nginx rejects", as
     "keeping the previous config",
   );
   // Changes to the nodes are still applied.
-  for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
+  for (const node of nodes) {
+    node.leader = "node-2";
+    node.term = 2;
+  }
   await until("writes move", 60_000, async () =>
     ((await (await fetch(url, { method: "PUT" })).json()) as { node: string }).node === "node-2" ? true : undefined,
   );
@@ -114,7 +117,10 @@ test("rejects a config that passes `nginx -t` but fails to load, and keeps updat
   assert.equal(record["msg"], "config reload rejected; keeping the previous config");
   assert.match(String(record["reason"]), /bind\(\) to 127\.0\.0\.1:\d+ failed/);
   assert.equal(await reloads(balanced, "refused"), 1);
-  for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
+  for (const node of nodes) {
+    node.leader = "node-2";
+    node.term = 2;
+  }
   await until("writes move", 60_000, async () =>
     ((await (await fetch(balanced.url, { method: "PUT" })).json()) as { node: string }).node === "node-2"
       ? true

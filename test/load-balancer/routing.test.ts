@@ -47,7 +47,10 @@ test("reads go to all ready nodes, and writes and admin calls to the leader", as
     for (const [method, path] of writes) assert.equal(await respondingNode(`${url}${path}`, { method }), leader, path);
   };
   await moved("node-1");
-  for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
+  for (const node of nodes) {
+    node.leader = "node-2";
+    node.term = 2;
+  }
   await until("writes go to node-2", 60_000, async () =>
     (await respondingNode(`${url}/api/v1/kv/a`, { method: "PUT" })) === "node-2" ? true : undefined,
   );

@@ -134,7 +134,8 @@ test("reloads a new certificate automatically, but not a broken certificate", as
 });
 
 test("serves a certificate that the certbot hook of docs/security.md has renewed", async (t) => {
-  const [lineage, directory] = [await createTempDirectory(t), await createTempDirectory(t)];
+  const lineage = await createTempDirectory(t);
+  const directory = await createTempDirectory(t);
   const hook = findCommands("security", "RENEWED_LINEAGE")
     .replaceAll("/etc/orders-tls", directory)
     .replaceAll("quorumkit-load-balancer", String(process.getgid?.()));

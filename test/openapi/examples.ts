@@ -78,12 +78,21 @@ export async function prepareTasks(send: Send): Promise<Examples> {
 export const models = ["tiny:latest", "deleted:latest"];
 
 export function prepareInference(): Promise<Examples> {
-  const [model, prompt] = ["tiny", "hello"];
+  const model = "tiny";
+  const prompt = "hello";
   const messages = [{ role: "user", content: prompt }];
   const backend = { node: "node-1", name: "mock" };
   const paths = [
-    ...["/v1/responses", "/v1/responses/compact", "/v1/audio/transcriptions", "/v1/images/generations"],
-    ...["/v1/images/edits", "/v1/rerank", "/v1/systemone", "/v1/messages", "/v1/messages/count_tokens", "/api/push"],
+    "/v1/responses",
+    "/v1/responses/compact",
+    "/v1/audio/transcriptions",
+    "/v1/images/generations",
+    "/v1/images/edits",
+    "/v1/rerank",
+    "/v1/systemone",
+    "/v1/messages",
+    "/v1/messages/count_tokens",
+    "/api/push",
   ];
   return Promise.resolve({
     // The mock lacks these routes. A known model still lets the requests reach it.

@@ -78,9 +78,16 @@ export async function runSchemathesis(
   copyFileSync(join(import.meta.dirname, "hooks.py"), join(folder.path, "hooks.py"));
   // The script in the virtual environment names the folder in which the environment was built.
   const args = [
-    ...["-c", "from schemathesis.cli import schemathesis; schemathesis()"],
-    ...["--config-file", join(import.meta.dirname, "schemathesis.toml")],
-    ...["run", "openapi.json", "--url", node.url, "--seed", String(testSeed)],
+    "-c",
+    "from schemathesis.cli import schemathesis; schemathesis()",
+    "--config-file",
+    join(import.meta.dirname, "schemathesis.toml"),
+    "run",
+    "openapi.json",
+    "--url",
+    node.url,
+    "--seed",
+    String(testSeed),
   ];
   const env = {
     HOME: folder.path,

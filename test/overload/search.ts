@@ -68,7 +68,8 @@ class LimitedNode {
     const directory = `/proc/${this.#node?.process.pid}`;
     const readPeak = (): number => Number(/VmHWM:\s+(\d+)/.exec(readIfExists(`${directory}/status`))?.[1] ?? 0) * 1024;
     writeFileSync(`${directory}/clear_refs`, "5");
-    const [before, readCpu] = [readPeak(), this.#startCpuClock()];
+    const before = readPeak();
+    const readCpu = this.#startCpuClock();
     const cost = { cpuMilliseconds: 0, stallMilliseconds: 0, megabytes: 0 };
     const sample = (): void => {
       cost.cpuMilliseconds = Math.max(cost.cpuMilliseconds, readCpu());

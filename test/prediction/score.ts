@@ -205,7 +205,8 @@ function formatNumber(value: number | null, digits: number): string {
  * @throws if its markers are missing
  */
 export function extractSummary(text: string): string {
-  const [from, to] = [text.indexOf(begin), text.indexOf(end)];
+  const from = text.indexOf(begin);
+  const to = text.indexOf(end);
   if (from === -1 || to < from) throw new Error(`docs/benchmarks.md must contain the lines ${begin} and ${end}`);
   return text.slice(from + begin.length, to).trim();
 }

@@ -115,7 +115,8 @@ test("the script of docs/grape.md copies a collection from a node that stands in
     t.after(setup.remove);
     return { url: setup.url, client: new VectorClient(setup.url, key) };
   };
-  const [source, target] = [await start(), await start()];
+  const source = await start();
+  const target = await start();
   const points = Array.from({ length: 250 }, (_, at) => ({
     id: at % 2 === 0 ? at : randomUUID(),
     vector: { text: seededVector(at, 8) },

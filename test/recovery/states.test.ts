@@ -98,7 +98,14 @@ test("an alarm without a member is left to the operator, and clears when the ope
 
   const config = running.setup("node-3").file;
   const replaced = await running.command(
-    ...["recover", "replace", "--config", config, "--node", "node-3", "--force", "--yes"],
+    "recover",
+    "replace",
+    "--config",
+    config,
+    "--node",
+    "node-3",
+    "--force",
+    "--yes",
   );
   assert.equal(replaced.code, 0, replaced.stdout + replaced.stderr);
   await running.ready();

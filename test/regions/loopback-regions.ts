@@ -40,10 +40,8 @@ export async function createRegions(t: TestContext, sections: object, disasterRe
   const config = sections as Config;
   const security = { admin_token: token };
   const witness = await SingleNode.start(t, { security });
-  const [east, west] = [
-    await SingleNode.create(t, { security, ...config }),
-    await SingleNode.create(t, { security, ...config }),
-  ];
+  const east = await SingleNode.create(t, { security, ...config });
+  const west = await SingleNode.create(t, { security, ...config });
   const link = await startLink(t, east.setup.url);
   const witnessLink = await startLink(t, witness.setup.url);
   for (const [region, node] of Object.entries({ east, west })) {

@@ -153,7 +153,9 @@ test(
   { timeout },
   (t) =>
     runScenario(t, { members: 3 }, async ({ cluster, writes, membersOf }) => {
-      const [east, west, eu] = [membersOf("east"), membersOf("west"), membersOf("eu")];
+      const east = membersOf("east");
+      const west = membersOf("west");
+      const eu = membersOf("eu");
       await transferLeadership(cluster, east);
       const term = await termAt(await cluster.leader());
       for (const how of ["not heard", "not hearing", "cut off"] as const) {
@@ -197,7 +199,8 @@ test(
       const others = cluster.members.filter((member) => !east.includes(member));
       await transferLeadership(cluster, east);
       const leader = await cluster.leader();
-      const [term, began] = [await termAt(leader), performance.now()];
+      const term = await termAt(leader);
+      const began = performance.now();
       await delay(30_000);
       assert.equal(await termAt(leader), term);
       for (const region of regions) {

@@ -64,7 +64,8 @@ export async function runPage(t: TestContext, page: string, options: PageOptions
 
   const problems = steps.flatMap(({ heading, commands, output }, index) => {
     if (!existsSync(file(index, "out"))) return [];
-    const [stdout, stderr] = [readFileSync(file(index, "out"), "utf8"), readFileSync(file(index, "err"), "utf8")];
+    const stdout = readFileSync(file(index, "out"), "utf8");
+    const stderr = readFileSync(file(index, "err"), "utf8");
     const report = `${page}, "${heading}":\n${commands}printed:\n${stdout}\n${stderr}`;
     if (code !== 0 && !existsSync(file(index + 1, "out"))) return [`${report}\nand exited with ${code}`];
     return output === undefined || matchesOutput(output, stdout) ? [] : [`${report}\nbut the page shows:\n${output}`];

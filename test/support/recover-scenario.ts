@@ -83,7 +83,8 @@ export class RecoverScenario {
 
   async writeKeys(address: string, count: number): Promise<void> {
     for (let left = count; left > 0; left -= 1) {
-      const [key, value] = [`key-${this.#written.size}`, `value-${this.#written.size}`];
+      const key = `key-${this.#written.size}`;
+      const value = `value-${this.#written.size}`;
       const request = {
         method: "PUT",
         headers: { "content-type": "application/json" },

@@ -15,7 +15,8 @@ export async function startRegistry(
 ): Promise<string> {
   const { path } = resources.use(temporaryFolder());
   const host = `${address}:${(await freePorts(1))[0]}`;
-  const [accounts, file] = [join(path, "htpasswd"), join(path, "registry.json")];
+  const accounts = join(path, "htpasswd");
+  const file = join(path, "registry.json");
   const entries = Object.entries(passwords ?? {}).map(([name, input]) => run("htpasswd", ["-niB", name], { input }));
   writeFileSync(accounts, (await Promise.all(entries)).join(""));
   const config = {

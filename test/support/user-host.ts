@@ -46,7 +46,8 @@ export interface UserHost {
 
 export async function startUserHost(t: TestContext): Promise<UserHost> {
   const folder = folderFor(t);
-  const [root, site] = [join(folder, "root"), join(folder, "site")];
+  const root = join(folder, "root");
+  const site = join(folder, "site");
   mkdirSync(site);
   await run("cp", ["-a", await provideUserRoot(), root]);
   const ca = await createTestCa();

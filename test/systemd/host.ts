@@ -138,7 +138,17 @@ export async function createHostNetwork(): Promise<HostNetwork> {
     await powerOn();
     const hasShutDown = (): boolean => booted !== undefined && hasExited(booted.unshare);
     const findNetworkNamespace = () => `/proc/${booted?.pid ?? 0}/ns/net`;
-    return { address, sshPort: 22, ...files, ...ssh, findNetworkNamespace, powerOff, powerOn, hasShutDown, changeAddress };
+    return {
+      address,
+      sshPort: 22,
+      ...files,
+      ...ssh,
+      findNetworkNamespace,
+      powerOff,
+      powerOn,
+      hasShutDown,
+      changeAddress,
+    };
   };
   return { ownAddress: `${prefix}.1`, ...files, addHost, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
@@ -224,7 +234,9 @@ async function createBridge(): Promise<{ bridge: string; prefix: string }> {
   const taken = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map(({ address }) => address));
   let error = "";
   for (let third = 0; third < 256; third++) {
-    const [bridge, prefix, mac] = [`qkhosts${third}`, `198.18.${third}`, `02:00:00:00:${third.toString(16)}:1`];
+    const bridge = `qkhosts${third}`;
+    const prefix = `198.18.${third}`;
+    const mac = `02:00:00:00:${third.toString(16)}:1`;
     if (taken.includes(`${prefix}.1`)) continue;
     const { code, stderr } = await tryRun("ip", ["link", "add", "name", bridge, "address", mac, "type", "bridge"]);
     if (code === 0) return { bridge, prefix };

@@ -78,10 +78,8 @@ test("each slot fires once and a concurrency limit holds while the leader is kil
 
 test("after a restore, each slot has one task with its earlier ID, and limits still apply", async (t) => {
   const backup = { ...(await createBackupFolder(t)).config["backup"], enabled: true, drill: { enabled: false } };
-  const [original, restored] = [
-    await createNodeSetup({ backup }),
-    await createNodeSetup({ backup: { ...backup, enabled: false } }),
-  ];
+  const original = await createNodeSetup({ backup });
+  const restored = await createNodeSetup({ backup: { ...backup, enabled: false } });
   t.after(() => Promise.all([original.remove(), restored.remove()]));
   const node = await spawnNode(original);
   const client = new TaskClient([original]);

@@ -36,7 +36,8 @@ test("tasks of e01566e1 keep working during a rolling update and a rollback", as
     await running.ready();
   };
   const client = new TaskClient(members);
-  const [viaFirst, viaThird] = [new TaskClient([first]), new TaskClient([third])];
+  const viaFirst = new TaskClient([first]);
+  const viaThird = new TaskClient([third]);
 
   const stored = new Map<string, Task>();
   const submission = (status: string) => ({ type: "stored", idempotency_key: status, payload: { status } });

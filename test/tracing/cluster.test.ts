@@ -188,7 +188,8 @@ test("the trace of an upload includes the copies on peers, and log lines have th
 });
 
 test("the trace of an upload to a bucket includes the S3 request", async (t) => {
-  const [jaeger, { storage }] = [await startJaeger(t), await startBucket(t)];
+  const jaeger = await startJaeger(t);
+  const { storage } = await startBucket(t);
   const cluster = await RunningCluster.start(t, 1, {
     system: "maif",
     artifacts: { storage },

@@ -48,7 +48,8 @@ export async function startJaeger(
   otlpHost = "127.0.0.1",
 ): Promise<Jaeger> {
   const [freePort, queryPort] = await freePorts(2);
-  const [otlp, address] = [`${otlpHost}:${otlpPort ?? freePort}`, `127.0.0.1:${queryPort}`];
+  const otlp = `${otlpHost}:${otlpPort ?? freePort}`;
+  const address = `127.0.0.1:${queryPort}`;
   const command = await ensureJaeger();
   const { stop } = await startProgram(t, { command, args: [otlp, address], address, ready: "/api/v3/services" });
   const query = async (path: string): Promise<StoredSpan[]> => {
@@ -97,6 +98,7 @@ export function formatTree(spans: readonly StoredSpan[], parentId = ""): string[
 
 /** Generates the trace context of an instrumented client. */
 export function clientContext(flags = "01"): { traceId: string; spanId: string; headers: { traceparent: string } } {
-  const [traceId, spanId] = [randomBytes(16).toString("hex"), randomBytes(8).toString("hex")];
+  const traceId = randomBytes(16).toString("hex");
+  const spanId = randomBytes(8).toString("hex");
   return { traceId, spanId, headers: { traceparent: `00-${traceId}-${spanId}-${flags}` } };
 }

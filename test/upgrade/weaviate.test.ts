@@ -74,7 +74,9 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
     await stack.up({ vectors: { index: { type: "hnsw" } } });
     await pick(0).post("collections", { name: "empty" });
 
-    let [attempt, writes, reads] = [0, 0, 0];
+    let attempt = 0;
+    let writes = 0;
+    let reads = 0;
     const failures = new Map<string, number>();
     const countFailure = (error: unknown): undefined => {
       const cause = /"detail":"([^"]*)/.exec(String(error))?.[1] ?? String((error as Error).cause ?? error);

@@ -112,7 +112,8 @@ test("a crash in the middle of an insert does not split the graph", async (t) =>
 test("a member that was down or frozen catches up, and deleted documents stay deleted", async (t) => {
   const cluster = await GrapeCluster.start(t, 3);
   const { running } = cluster;
-  const [first, third] = [cluster.client("node-1"), cluster.client("node-3")];
+  const first = cluster.client("node-1");
+  const third = cluster.client("node-3");
   await first.post("documents/batch", batchOf(0, 300));
   for (let round = 0; round < 20; round += 1) {
     await first.post("documents", { id: "latest", content: `marker ${round}` });
@@ -221,7 +222,8 @@ test("only the documented ports are open, none serves documents without the pass
   await client.post("documents/batch", batchOf(0, 3));
   await cluster.untilOffloaded("node-1");
   const pid = await cluster.weaviatePid("node-1");
-  const [owner, stranger] = [await cluster.connectWeaviate("node-1"), await cluster.connectWeaviate("node-1", "wrong")];
+  const owner = await cluster.connectWeaviate("node-1");
+  const stranger = await cluster.connectWeaviate("node-1", "wrong");
   const { host, port } = owner;
   const sockets = (await run("ss", ["-Hltunp"])).split("\n").filter((line) => line.includes(`pid=${pid},`));
   assert.deepEqual(
@@ -234,8 +236,13 @@ test("only the documented ports are open, none serves documents without the pass
       )
       .sort(),
     [
-      ...[`tcp ${host}:${port}`, `tcp *:${port + 1}`, `tcp ${host}:${port + 2}`, `udp ${host}:${port + 2}`],
-      ...[`tcp *:${port + 3}`, `tcp ${host}:8300`, `tcp ${host}:8301`],
+      `tcp ${host}:${port}`,
+      `tcp *:${port + 1}`,
+      `tcp ${host}:${port + 2}`,
+      `udp ${host}:${port + 2}`,
+      `tcp *:${port + 3}`,
+      `tcp ${host}:8300`,
+      `tcp ${host}:8301`,
     ].sort(),
   );
   const [secret = ""] = await cluster.readEtcd("node-1", "vectors/weaviate/secret");

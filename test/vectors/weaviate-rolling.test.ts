@@ -26,7 +26,9 @@ test("writes continue and searches are current while members restart at new addr
   const acknowledged = [0];
   const failures: string[] = [];
   const wrong: string[] = [];
-  let [writtenAt, longestPause, searches] = [performance.now(), 0, 0];
+  let writtenAt = performance.now();
+  let longestPause = 0;
+  let searches = 0;
   const load = [
     repeat(async ({ client }, round) => {
       // An overwrite also deletes an object, which takes a different path in Weaviate.

@@ -24,7 +24,8 @@ import { startWebhook } from "../support/webhook.ts";
 const ruleFile = "rules/orders.yaml";
 
 test("a custom rule reaches the receiver of its severity, and a changed rule needs only a reload", async (t) => {
-  const [onCall, log] = [await startWebhook(), await startWebhook()];
+  const onCall = await startWebhook();
+  const log = await startWebhook();
   t.after(() => Promise.all([onCall.stop(), log.stop()]));
   const receivers = [
     { name: "on-call", url: onCall.url, severities: ["critical"] },

@@ -140,7 +140,8 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
 
   test(isSupported ? title : "a node does not start in mode standby", async (t) => {
     const witness = await TestNode.create(t);
-    const [east, west] = [await TestNode.create(t, workload, fixture), await TestNode.create(t, workload, fixture)];
+    const east = await TestNode.create(t, workload, fixture);
+    const west = await TestNode.create(t, workload, fixture);
     const configFor = (region: string): Record<string, unknown> => ({
       multi_region: {
         mode: "standby",

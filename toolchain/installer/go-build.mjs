@@ -36,10 +36,12 @@ export function buildFlags(build) {
   const ldflags = ["-s", "-w", build.ldflags].filter(Boolean).join(" ");
   const noDwarf = "-dwarf=false";
   return [
-    ...["-trimpath", `-gcflags=all=${noDwarf}`],
+    "-trimpath",
+    `-gcflags=all=${noDwarf}`,
     ...(build.tags ? [`-tags=${build.tags.join(",")}`] : []),
     ...(build.unoptimized ?? []).map((packages) => `-gcflags=${packages}=-N -l ${noDwarf}`),
-    ...["-ldflags", ldflags],
+    "-ldflags",
+    ldflags,
   ];
 }
 

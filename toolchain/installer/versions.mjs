@@ -15,7 +15,8 @@ export function parseVersion(text) {
  * @returns {boolean}
  */
 export function isAtLeast(version, minimum) {
-  const [have, want] = [parseVersion(version), parseVersion(minimum)];
+  const have = parseVersion(version);
+  const want = parseVersion(minimum);
   if (!have || !want) return false;
   for (let part = 0; part < 3; part++) {
     if (have[part] !== want[part]) return have[part] > want[part];

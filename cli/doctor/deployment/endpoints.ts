@@ -127,7 +127,8 @@ function getIngressUrl({ spec }: DeployedCluster, host: string): string {
 }
 
 function hasSamePort(url: string, address = url): boolean {
-  const [one, other] = [new URL(url), new URL(address)];
+  const one = new URL(url);
+  const other = new URL(address);
   return one.protocol === other.protocol && one.port === other.port;
 }
 

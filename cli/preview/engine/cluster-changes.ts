@@ -132,7 +132,8 @@ function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOpt
 
 /** Handles the members of a StatefulSet. The resource holds the config of the first member. */
 function analyzePods(step: Step, siblings: readonly Step[], options: readonly NodeOption[]): NodeChanges {
-  const [before, after] = [getNodeIds(step.old), step.action === "delete" ? [] : getNodeIds(step.new)];
+  const before = getNodeIds(step.old);
+  const after = step.action === "delete" ? [] : getNodeIds(step.new);
   if (before === undefined || after === undefined) {
     const outcome = step.action === "same" ? { outcome: "stays" as const } : unknownConfig;
     return { nodes: [{ id: step.name, member: true, options: [], ...outcome }], steps: [step] };

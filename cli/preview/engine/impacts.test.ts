@@ -46,7 +46,8 @@ test("a list that becomes secret or unknown has not lost its entries", () => {
 
 test("an option that only one version of the inputs records has not changed", () => {
   const maif = (garbageCollection: object) => ({ system: "maif", artifacts: { garbageCollection } });
-  const [recorded, omitted] = [maif({ gracePeriod: "5s", undeleteWindow: "40s" }), maif({ gracePeriod: "5s" })];
+  const recorded = maif({ gracePeriod: "5s", undeleteWindow: "40s" });
+  const omitted = maif({ gracePeriod: "5s" });
   assert.deepEqual(findReasons(recorded, omitted), []);
   assert.deepEqual(findReasons({}, { tasks: { retention: { failedTasks: "1h" } } }), []);
   assert.deepEqual(findReasons(recorded, omitted, "reported by the provider"), ["reported by the provider"]);

@@ -37,13 +37,15 @@ export function readSpecs(step: Step | undefined, steps: readonly Step[]): SpecC
   const kind = targetsByComponent[step?.type ?? ""];
   if (step === undefined || kind === undefined || collectStrings(step.new).includes(unknownValue)) return undefined;
   const node = steps.find((each) => each.parent === step.urn && "config" in each.old && "config" in each.new);
-  const [old, now] = [toComparableArgs(step.old, node?.old), toComparableArgs(step.new, node?.new)];
+  const old = toComparableArgs(step.old, node?.old);
+  const now = toComparableArgs(step.new, node?.new);
   const read = (args: object, other: object): ClusterSpec | undefined => {
     const spec = "system" in args ? readClusterArgsLeniently(withPlaceholders(args, other) as object, kind) : undefined;
     const masked = spec && withoutSecrets(clusterSpecSchema, spec);
     return mapLeaves(masked, (leaf) => (leaf === placeholder ? hidden : leaf)) as ClusterSpec | undefined;
   };
-  const [before, after] = [read(old, now), read(now, old)];
+  const before = read(old, now);
+  const after = read(now, old);
   return before && after && [before, after];
 }
 

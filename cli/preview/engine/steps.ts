@@ -93,7 +93,8 @@ function isExternal(resource: object): boolean {
 
 function toStep(metadata: Metadata, action: StepAction, state: readonly StateResource[]): Step {
   const { op, urn, detailedDiff, diffs } = metadata;
-  const [old, now] = [metadata.old ?? undefined, metadata.new ?? undefined];
+  const old = metadata.old ?? undefined;
+  const now = metadata.new ?? undefined;
   const detailed = Object.entries(detailedDiff ?? {}).map(([path, { inputDiff }]) => ({ path, input: inputDiff }));
   const loses = (option: "protect" | "retainOnDelete") =>
     old?.[option] === true && now !== undefined && now[option] !== true;

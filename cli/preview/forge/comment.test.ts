@@ -55,7 +55,9 @@ for (const name of names) {
         .filter((status) => status.name.startsWith("quorumkit preview: shop"))
         .map(({ state, description }) => `${state}: ${description}`),
       [
-        ...["pending: previewing", "success: orders: hot", "pending: previewing"],
+        "pending: previewing",
+        "success: orders: hot",
+        "pending: previewing",
         `${name === "github" ? "failure" : "failed"}: orders: failed`,
       ],
     );
@@ -233,7 +235,8 @@ test("GitHub: the required status is the worst of all previews of the commit", a
     const { state, description } = forge.latestStatuses().get("quorumkit preview") ?? {};
     return `${state}: ${description}`;
   };
-  const [orders, billing] = [open("github", {}, "orders"), open("github", {}, "billing")];
+  const orders = open("github", {}, "orders");
+  const billing = open("github", {}, "billing");
   await orders.begin();
   await billing.finish(verdict);
   assert.equal(required(), "pending: orders (preview.yml/preview): previewing");

@@ -80,7 +80,8 @@ function getBase64Forms(part: string): string[] {
   const bytes = Buffer.from(part);
   return [0, 1, 2].flatMap((offset) => {
     const padded = Buffer.concat([Buffer.alloc(offset), bytes]);
-    const [from, to] = [Math.ceil((offset * 8) / 6), Math.floor((padded.length * 8) / 6)];
+    const from = Math.ceil((offset * 8) / 6);
+    const to = Math.floor((padded.length * 8) / 6);
     return (["base64", "base64url"] as const).map((encoding) => padded.toString(encoding).slice(from, to));
   });
 }

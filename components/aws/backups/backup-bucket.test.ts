@@ -140,7 +140,8 @@ test("alarms on failed replication in the source region, and on late replication
 });
 
 test("configures replication for KMS and grants each role its use of the keys", async () => {
-  const [west, east] = [keyIn("us-west-2"), keyIn("us-east-1")];
+  const west = keyIn("us-west-2");
+  const east = keyIn("us-east-1");
   const { getResource, statements } = await deploy({
     kmsKeyArn: west,
     copy: { ...copy, kmsKeyArn: pulumi.output(east) },

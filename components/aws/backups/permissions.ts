@@ -82,8 +82,11 @@ export function replicationStatements(source: BucketLocation, copy: BucketLocati
     { Action: ["s3:GetReplicationConfiguration", "s3:ListBucket"], Resource: [getBucketArn(source)] },
     {
       Action: [
-        ...["s3:GetObjectVersionForReplication", "s3:GetObjectVersionAcl", "s3:GetObjectVersionTagging"],
-        ...["s3:GetObjectRetention", "s3:GetObjectLegalHold"],
+        "s3:GetObjectVersionForReplication",
+        "s3:GetObjectVersionAcl",
+        "s3:GetObjectVersionTagging",
+        "s3:GetObjectRetention",
+        "s3:GetObjectLegalHold",
       ],
       Resource: getObjectArns(source),
     },

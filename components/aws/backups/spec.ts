@@ -9,9 +9,23 @@ import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 import type { BucketLocation } from "./permissions.ts";
 
 export const childNames = [
-  ...["bucket", "versioning", "lock", "lifecycle", "encryption", "private", "bucket-policy"],
-  ...["replication-role", "replication-policy", "replication", "writer-role", "writer-policy", "reader-policy"],
-  ...["pod-identity", "alarm-topic", "failed-alarm", "late-alarm"],
+  "bucket",
+  "versioning",
+  "lock",
+  "lifecycle",
+  "encryption",
+  "private",
+  "bucket-policy",
+  "replication-role",
+  "replication-policy",
+  "replication",
+  "writer-role",
+  "writer-policy",
+  "reader-policy",
+  "pod-identity",
+  "alarm-topic",
+  "failed-alarm",
+  "late-alarm",
 ] as const;
 
 export type ChildName = (typeof childNames)[number];

@@ -6,8 +6,25 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 
 export const childNames = [
-  ...["vpc", "gateway", "subnet", "routes", "route", "routing", "address", "nat", "s3", "api-group", "api-rule"],
-  ...["role", "role-policy", "cluster", "access", "access-policy", "addon", "machines", "nodes"],
+  "vpc",
+  "gateway",
+  "subnet",
+  "routes",
+  "route",
+  "routing",
+  "address",
+  "nat",
+  "s3",
+  "api-group",
+  "api-rule",
+  "role",
+  "role-policy",
+  "cluster",
+  "access",
+  "access-policy",
+  "addon",
+  "machines",
+  "nodes",
 ] as const;
 
 export type ChildName = (typeof childNames)[number];

@@ -30,8 +30,10 @@ export function withProvider(provider: pulumi.ProviderResource | undefined): { p
 }
 
 const credentialVariables = [
-  ...["AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE"],
-  ...["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"],
+  "AWS_ACCESS_KEY_ID",
+  "AWS_WEB_IDENTITY_TOKEN_FILE",
+  "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+  "AWS_CONTAINER_CREDENTIALS_FULL_URI",
 ];
 
 const credentialSettings = ["accessKey", "assumeRoleWithWebIdentity", "sharedCredentialsFiles", "sharedConfigFiles"];

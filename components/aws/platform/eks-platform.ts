@@ -100,7 +100,8 @@ export class EksPlatform extends pulumi.ComponentResource {
         forceDelete: true,
         tags,
       });
-    const [node, balancer] = [createRepository("node"), createRepository("load-balancer")];
+    const node = createRepository("node");
+    const balancer = createRepository("load-balancer");
     const registry = afterCreated([node, balancer], node.repositoryUrl).apply((url) => url.replace(/\/node$/, ""));
     // The token is new in every run, which ClusterImages does not count as a change.
     const { userName, password } = getAuthorizationTokenOutput({ region }, { parent: this });

@@ -3,6 +3,7 @@ import { getZone, type GetZoneArgs, type GetZoneResult } from "@pulumi/aws/route
 import { Record as DnsRecord } from "@pulumi/aws/route53/record.js";
 import { Zone } from "@pulumi/aws/route53/zone.js";
 import * as pulumi from "@pulumi/pulumi";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { Parent } from "../../resources/children.ts";
 import { createChild } from "../children.ts";
 import { tags } from "../tags.ts";
@@ -96,6 +97,6 @@ async function lookUp(filter: GetZoneArgs, problem: string, opts?: pulumi.Invoke
   try {
     return await getZone({ ...filter, privateZone: false }, opts);
   } catch (error) {
-    throw new pulumi.RunError(`${problem}\nLookup error: ${error instanceof Error ? error.message : String(error)}`);
+    throw new pulumi.RunError(`${problem}\nLookup error: ${getErrorMessage(error)}`);
   }
 }

@@ -85,7 +85,8 @@ export async function run<Result>(program: () => Result, lookup = rejectLookup):
   await pulumi.runtime.disconnect();
 
   const of = (name: string) => {
-    const [resource, given] = [resources.find((one) => one.name === name), options.get(name)];
+    const resource = resources.find((one) => one.name === name);
+    const given = options.get(name);
     assert.ok(resource && given, `there is no ${name}`);
     return { ...resource, ...given };
   };

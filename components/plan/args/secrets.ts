@@ -35,9 +35,19 @@ function isObject(value: unknown): value is object {
 
 /** Child args in which any value may be secret: file contents, environment variables, driver options. */
 const secretContainers = new Set([
-  ...["files", "secretFiles", "secretConfig", "uploads"],
-  ...["envs", "environment", "buildArgs", "driverOpts", "logOpts"],
-  ...["data", "stringData", "binaryData", "secretData"],
+  "files",
+  "secretFiles",
+  "secretConfig",
+  "uploads",
+  "envs",
+  "environment",
+  "buildArgs",
+  "driverOpts",
+  "logOpts",
+  "data",
+  "stringData",
+  "binaryData",
+  "secretData",
 ]);
 
 const secretByName = /(password|passphrase|secret|token|credentials?|(access|api|private|secret)_?key)$/i;

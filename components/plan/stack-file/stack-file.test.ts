@@ -128,7 +128,8 @@ test("date-without-quotes: restores a timestamp and rejects a string that Pulumi
 
 /** Sets up the runtime as a stack's program in a project with these files. */
 async function inProject(t: TestContext, files: Record<string, string>, project = "quorumkit"): Promise<void> {
-  const [directory, before] = [mkdtempSync(join(tmpdir(), "quorumkit-stack-")), process.cwd()];
+  const directory = mkdtempSync(join(tmpdir(), "quorumkit-stack-"));
+  const before = process.cwd();
   t.after(() => {
     process.chdir(before);
     rmSync(directory, { recursive: true });

@@ -45,7 +45,8 @@ export async function readBackups(
   );
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-check-"));
   try {
-    const [file, passwordFile] = [join(directory, "node.yaml"), join(directory, "password")];
+    const file = join(directory, "node.yaml");
+    const passwordFile = join(directory, "password");
     if (password !== undefined) await writeFile(passwordFile, password, { mode: 0o600 });
     const added = password === undefined ? {} : { backup: { storage: { password_file: passwordFile } } };
     await writeFile(file, writeYaml(layer(config, added)), { mode: 0o600 });

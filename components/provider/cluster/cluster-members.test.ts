@@ -290,7 +290,8 @@ describe("other changes of the membership", () => {
 
   test("removes a member that joined in an update that was then reverted", async () => {
     model = { ...model, up: new Set(["a", "b", "c", "d"]), voters: ["a", "b", "c", "d"], leader: "a" };
-    const [old, inputs] = [{ ...inputsWith("a b c"), clusterId: "c1" }, inputsWith("a b c")];
+    const old = { ...inputsWith("a b c"), clusterId: "c1" };
+    const inputs = inputsWith("a b c");
     assert.deepEqual((await handler.diff(context, "orders", old, inputs)).notes.at(-1), "removes member d");
     await handler.update(context, "orders", old, inputs);
     assert.deepEqual(model.voters, ["a", "b", "c"]);

@@ -7,7 +7,8 @@ export const migrationHint = `Revert the change. ${moveAdvice}`;
 
 /** The input `cluster` is the cluster name. */
 export function rejectClusterRename(olds: Properties | undefined, news: Properties): CheckFailure[] {
-  const [before, after] = [olds?.["cluster"], news["cluster"]];
+  const before = olds?.["cluster"];
+  const after = news["cluster"];
   if (before === undefined || after === undefined || before === after) return [];
   const reason =
     `cluster.name cannot change from ${JSON.stringify(before)} to ${JSON.stringify(after)} in place (migrate): the nodes' IDs, certificates ` +

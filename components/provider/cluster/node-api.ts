@@ -4,6 +4,7 @@ import { memberListSchema } from "@quorumkit/schema/internal/node-api/cluster.ts
 import { computeDigest, signMessage } from "@quorumkit/schema/internal/node-api/signature.ts";
 import { parseProblem, requestJson, type JsonResponse } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { Properties } from "../core/handler.ts";
 import { nodeRequestOptions } from "../core/requests.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
@@ -112,7 +113,7 @@ export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken
         return (status === 200 ? parseClusterView(body) : undefined) ?? getErrorDetail(body) ?? `status ${status}`;
       } catch (error) {
         signal.throwIfAborted();
-        return error instanceof Error ? error.message : String(error);
+        return getErrorMessage(error);
       }
     },
     remove: async (via, id, signal) => {

@@ -34,7 +34,8 @@ test("the last resource to claim a directory owns it", async () => {
 });
 
 test("distinguishes two resources with the same URN", async () => {
-  const [old, next] = [await claimDirectory(directory, "urn"), await claimDirectory(directory, "urn")];
+  const old = await claimDirectory(directory, "urn");
+  const next = await claimDirectory(directory, "urn");
   assert.deepEqual([await ownsDirectory(directory, old), await ownsDirectory(directory, next)], [false, true]);
 });
 

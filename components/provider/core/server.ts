@@ -13,6 +13,7 @@ import pluginMessages from "@pulumi/pulumi/proto/plugin_pb.js";
 import providerGrpc from "@pulumi/pulumi/proto/provider_grpc_pb.js";
 import providerMessages from "@pulumi/pulumi/proto/provider_pb.js";
 import { canonicalJson } from "@quorumkit/schema";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { ComponentHost } from "./component-host.ts";
 import { version } from "@quorumkit/schema/internal/version.ts";
 import { connectEngine, type Log, InFlightCalls, waitForEngineExit } from "./lifetime.ts";
@@ -121,7 +122,8 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     check: unary(async (request: InstanceType<typeof providerMessages.CheckRequest>) => {
       const news = read(request.getNews());
       const old = read(request.getOlds());
-      const [before, known] = [nonEmpty(old), getKnownProperties(news)];
+      const before = nonEmpty(old);
+      const known = getKnownProperties(news);
       const redact = before === undefined ? (message: string) => message : createSecretRedactor(old, news);
       if (before !== undefined) recorded.add(request.getUrn());
       const { handler, context: common } = resolve(request.getUrn(), redact);
@@ -146,7 +148,8 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       return response;
     }),
     diff: unary(async (request: InstanceType<typeof providerMessages.DiffRequest>) => {
-      const [old, news] = [read(request.getOlds()), read(request.getNews())];
+      const old = read(request.getOlds());
+      const news = read(request.getNews());
       const { handler, context } = resolve(request.getUrn(), createSecretRedactor(old, news));
       if (![...news.unknowns].every((name) => handler.secrets.includes(name))) {
         return toDiffResponse(diffWithUnknowns(handler, old, news));
@@ -185,7 +188,8 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       return response;
     }),
     update: unary(async (request: InstanceType<typeof providerMessages.UpdateRequest>) => {
-      const [old, news] = [read(request.getOlds()), read(request.getNews())];
+      const old = read(request.getOlds());
+      const news = read(request.getNews());
       const { handler, context } = resolve(request.getUrn(), createSecretRedactor(old, news));
       if (request.getPreview()) {
         const preview = new providerMessages.UpdateResponse();
@@ -216,7 +220,7 @@ function unary<Request, Response>(
           callback(null, response);
         },
         (error: unknown) => {
-          callback({ code: grpc.status.UNKNOWN, details: error instanceof Error ? error.message : String(error) });
+          callback({ code: grpc.status.UNKNOWN, details: getErrorMessage(error) });
         },
       );
   };

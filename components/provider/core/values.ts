@@ -80,7 +80,8 @@ export function createSecretRedactor(old: Unwrapped, news: Unwrapped): (message:
   const getStrings = ({ properties }: Unwrapped, names: Iterable<string>) =>
     new Set([...names].flatMap((name) => collectStrings(properties[name])));
   const names = [...old.secrets, ...news.secrets];
-  const [before, after] = [getStrings(old, names), getStrings(news, names)];
+  const before = getStrings(old, names);
+  const after = getStrings(news, names);
   const changed = [
     ...[...getStrings(old, old.secrets)].filter((text) => !after.has(text)),
     ...[...getStrings(news, news.secrets)].filter((text) => !before.has(text)),

@@ -57,7 +57,8 @@ function createFailure(property: string, option: string, [before, after]: [strin
 
 /** Returns whether two CIDR strings denote the same network. IPv6 addresses have several notations. */
 function isSameNetwork(one: string, other: string): boolean {
-  const [[address = "", bits], [otherAddress = "", otherBits]] = [one.split("/"), other.split("/")];
+  const [address = "", bits] = one.split("/");
+  const [otherAddress = "", otherBits] = other.split("/");
   const family = (text: string) => (isIPv6(text) ? "ipv6" : "ipv4");
   if (bits !== otherBits || family(address) !== family(otherAddress)) return false;
   const block = new BlockList();

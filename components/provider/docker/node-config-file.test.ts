@@ -138,7 +138,8 @@ test("deletes the files of an earlier release even if their update failed", asyn
 
 describe("a new resource for an existing config", () => {
   test("keeps the config if the previous resource is deleted afterwards", async () => {
-    const [old, next] = [await create(), await create()];
+    const old = await create();
+    const next = await create();
     const files = await readdir(directory());
     await nodeConfigFile.delete(context, path, old);
     assert.deepEqual(await readdir(directory()), files);

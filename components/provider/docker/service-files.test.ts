@@ -281,7 +281,8 @@ test("delete removes only its own files", async () => {
 
 describe("a new resource for existing files", () => {
   test("keeps them if the previous resource is deleted afterwards", async () => {
-    const [old, next] = [await create(), await create()];
+    const old = await create();
+    const next = await create();
     const before = await contents();
     await handler.delete(context, directory, old);
     assert.deepEqual(await contents(), before);

@@ -41,7 +41,8 @@ export function serviceFiles(reloader: typeof containers): Handler {
     },
 
     async diffLive({ urn }, { old, inputs }) {
-      const [before, desired] = [getRecordedContents(old), getFileContents(inputs)];
+      const before = getRecordedContents(old);
+      const desired = getFileContents(inputs);
       const changed = Object.keys({ ...before, ...desired })
         .filter((name) => before[name] !== desired[name])
         .sort();

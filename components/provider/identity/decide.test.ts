@@ -5,7 +5,8 @@ import { decideIdentity, type IdentityRequest } from "./decide.ts";
 import type { MemberFacts } from "./members.ts";
 
 const state = { identity: "data-old", owner: "owner-01" };
-const [newOwner, newIdentity] = ["owner-aaaaaaaaaaaa", "data-bbbbbbbbbbbb"];
+const newOwner = "owner-aaaaaaaaaaaa";
+const newIdentity = "data-bbbbbbbbbbbb";
 
 function record(changes: { owner?: string; identity?: string; permit?: Permit } = {}): DeploymentRecord {
   const { owner: id = state.owner, identity = state.identity, permit } = changes;

@@ -7,7 +7,8 @@ import { membersReady } from "./members-ready.ts";
 import type { WithNodes } from "./members.ts";
 import { FakeKubernetes, podObject, testContext, type PodOptions } from "./testing/fake-kubernetes.ts";
 
-const [own, podPath] = ["orders-west-1", "/api/v1/namespaces/default/pods/orders-west-1"];
+const own = "orders-west-1";
+const podPath = "/api/v1/namespaces/default/pods/orders-west-1";
 const elsewhere = ["east", "eu"].map((name) => ({
   id: `orders-${name}-1`,
   host: `${name}.internal`,
@@ -59,7 +60,8 @@ function pod(parts: PodOptions = {}): void {
 
 beforeEach(() => {
   kubernetes = new FakeKubernetes();
-  [response, unreachableIds] = [{}, []];
+  response = {};
+  unreachableIds = [];
   ({ context, lines } = testContext());
   kubernetes.objects.set("/apis/apps/v1/namespaces/default/statefulsets/orders-west", {
     metadata: { name: "orders-west", uid: "s1", generation: 1 },

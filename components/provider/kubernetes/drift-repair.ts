@@ -135,7 +135,8 @@ async function findDrift(
   // `check` reports what cannot be read.
   if (entry === undefined || live === undefined || live === "forbidden") return undefined;
   const fields = isAutoscaled(live) ? without(entry.fieldsV1, ["f:spec", "f:replicas"]) : entry.fieldsV1;
-  const [desired, found] = [mapAt(selectFields(baseline, fields)), mapAt(selectFields(live, fields))];
+  const desired = mapAt(selectFields(baseline, fields));
+  const found = mapAt(selectFields(live, fields));
   const paths = Object.keys(desired).flatMap((name) =>
     diffValues(name, found[name], desired[name]).map(({ path }) => path),
   );

@@ -37,7 +37,8 @@ test("dials the pod for each connection, and closes all connections with the for
     return dial(target, stream);
   };
   const forward = await openForward({ dial: counting as typeof dial }, { namespace: "default", pod: "orders-1", port });
-  const [first, second] = [connectTo(forward.address), connectTo(forward.address)];
+  const first = connectTo(forward.address);
+  const second = connectTo(forward.address);
   assert.equal(await exchange(first, "ab"), "abab");
   assert.equal(await exchange(second, "c"), "cc");
   assert.equal(targets.length, 2);

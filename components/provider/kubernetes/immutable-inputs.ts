@@ -16,7 +16,8 @@ export function rejectImmutableChanges(olds: Properties, news: Properties): Chec
     const reason = `target.kubernetes.namespace cannot change from ${from ?? ""} to ${to ?? ""} in place (migrate): PVCs cannot move between namespaces. ${migrationHint}`;
     return [{ property: "namespace", reason }];
   }
-  const [before, after] = [getRecordedConfig(olds), getRecordedConfig(news)];
+  const before = getRecordedConfig(olds);
+  const after = getRecordedConfig(news);
   // A config that is unknown in a preview is checked in the update.
   if (before === undefined || after === undefined) return [];
   // A node's address may follow the Service domain, unless the members in other regions know it by that address.

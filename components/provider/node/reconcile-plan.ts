@@ -184,7 +184,8 @@ export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { p
   );
   // If the config does not set the engine, the number of nodes determines it.
   const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
-  const [from, to] = [recorded.storage.dataDir, desired.storage.dataDir];
+  const from = recorded.storage.dataDir;
+  const to = desired.storage.dataDir;
   const advice =
     from !== to && changes.length === 1
       ? `${migrationHint}, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. mv ${shellQuote(from)} ${shellQuote(to)}; 3. pulumi up`

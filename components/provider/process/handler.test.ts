@@ -8,7 +8,8 @@ import { nodeProcess } from "./handler.ts";
 
 test("destroys a node whose recorded config this release rejects", async () => {
   await using home = await mkdtempDisposable(join(tmpdir(), "quorumkit-process-"));
-  const [configFile, data] = [join(home.path, "node.yaml"), join(home.path, "data")];
+  const configFile = join(home.path, "node.yaml");
+  const data = join(home.path, "data");
   await mkdir(data);
   const config = { system: "coordinator", node: { id: "a" }, storage: { data_dir: data, tiering: true } };
   const context = { urn: "urn", log: () => Promise.resolve(), signal: new AbortController().signal };

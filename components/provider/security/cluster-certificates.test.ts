@@ -85,7 +85,8 @@ describe("certificates", () => {
     const state = await create(["node-1", "node-2"]);
     const ca = state["caCertificate"] as string;
     for (const name of ["127.0.0.1", "localhost", "node-1"]) {
-      const [server, client] = [getCertificate(state, "node-1"), getCertificate(state, "node-2")];
+      const server = getCertificate(state, "node-1");
+      const client = getCertificate(state, "node-2");
       await handshake(server, client, { server: ca, client: ca }, name);
     }
     const certificate = new X509Certificate(getCertificate(state, "node-1").certificate);
@@ -95,7 +96,8 @@ describe("certificates", () => {
   });
 
   test("are rejected if issued for another cluster or another name", async () => {
-    const [ours, theirs] = [await create(["node-1"]), await create(["node-1"])];
+    const ours = await create(["node-1"]);
+    const theirs = await create(["node-1"]);
     const ca = ours["caCertificate"] as string;
     const own = getCertificate(ours, "node-1");
     await assert.rejects(handshake(own, getCertificate(theirs, "node-1"), { server: ca, client: ca }, "localhost"));
@@ -125,7 +127,8 @@ describe("update", () => {
     assert.equal(state["caCertificate"], before["caCertificate"]);
     for (const id of ["node-1", "node-2"]) assert.deepEqual(getCertificate(state, id), getCertificate(before, id));
     const ca = state["caCertificate"] as string;
-    const [server, client] = [getCertificate(state, "node-3"), getCertificate(state, "node-1")];
+    const server = getCertificate(state, "node-3");
+    const client = getCertificate(state, "node-1");
     await handshake(server, client, { server: ca, client: ca }, "node-3");
   });
 
@@ -171,7 +174,8 @@ describe("update", () => {
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2"]));
     assert.match(notes[0] ?? "", /^renews the CA certificate/);
     assert.notEqual(state["caCertificate"], before["caCertificate"]);
-    const [old, renewed] = [before["caCertificate"] as string, state["caCertificate"] as string];
+    const old = before["caCertificate"] as string;
+    const renewed = state["caCertificate"] as string;
     const signed = new X509Certificate(getCertificate(state, "node-1").certificate);
     for (const ca of [old, renewed]) assert.ok(signed.verify(new X509Certificate(ca).publicKey));
     now = start;
@@ -202,7 +206,8 @@ test("host-with-underscore: issues a certificate for such a host, and TLS accept
   const inputs = inputsFor([], { nodes: [{ id: "a", hosts: ["shop_node_1"] }] });
   assert.deepEqual(await handler.check?.(context, undefined, inputs), []);
   const { state } = await handler.create(context, inputs);
-  const [own, ca] = [getCertificate(state, "a"), String(state["caCertificate"])];
+  const own = getCertificate(state, "a");
+  const ca = String(state["caCertificate"]);
   await handshake(own, own, { server: ca, client: ca }, "shop_node_1");
 });
 

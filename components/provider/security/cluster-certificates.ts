@@ -108,7 +108,8 @@ function planIssuance(
     // Certificates cannot outlive their CA, so it must remain valid for a full certificate lifetime.
     renewCa: caTimeLeft <= Math.max(caRenewalWindow, parseDuration(validity)),
     issue: nodes.flatMap((node): IssuancePlan["issue"] => {
-      const [before, current] = [issued[node.id], certificates[node.id]];
+      const before = issued[node.id];
+      const current = certificates[node.id];
       if (before === undefined || current === undefined) return [{ node, cause: "new" }];
       if (canonicalJson(before.hosts) !== canonicalJson(node.hosts)) return [{ node, cause: "hosts" }];
       return now >= getRenewalTime(current.certificate) ? [{ node, cause: "renewal" }] : [];

@@ -44,7 +44,8 @@ test("generates a new token for a new generation, but not if the input is remove
 });
 
 test("uses a given token instead of a generated one", async () => {
-  const [given, next] = ["a".repeat(64), "b".repeat(64)];
+  const given = "a".repeat(64);
+  const next = "b".repeat(64);
   const { state } = await randomToken.create(context, { given });
   assert.equal(state["token"], given);
   assert.deepEqual(await randomToken.diff(context, "id", state, { given }), { changes: [], notes: [] });

@@ -150,7 +150,8 @@ function rejectDuplicateNode(claims: Claims, urn: string, news: Properties): Che
 
 /** On a different host the node would start empty. The preflight of a cluster decides whether its nodes may do that. */
 function rejectHostChange(urn: string, olds: Properties | undefined, news: Properties): CheckFailure[] {
-  const [before, after] = [olds?.["host"], news["host"]];
+  const before = olds?.["host"];
+  const after = news["host"];
   const recorded = getRecordedConfig(olds);
   if (typeof before !== "string" || typeof after !== "string" || recorded === undefined) return [];
   if (before === after || olds?.["keepData"] === false || recorded.node.address !== undefined) return [];

@@ -130,7 +130,8 @@ const markerFile = ".quorumkit";
  * a concurrent update may not be written yet.
  */
 export function removeUnusedPrograms({ installDirectory }: InstallTarget): string {
-  const [root, units] = [shellQuote(installDirectory), "/etc/systemd/system/quorumkit-*.service"];
+  const root = shellQuote(installDirectory);
+  const units = "/etc/systemd/system/quorumkit-*.service";
   return `grep -qsF ${shellQuote(escapeArgument(`${installDirectory}/`))} ${units} && used=yes || used=
 for path in ${root}/runtime-* ${root}/programs/*; do
   [ -e "$path/${markerFile}" ] || [ -d "$path/packages/node-runtime" ] || continue

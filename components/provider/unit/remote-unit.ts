@@ -49,7 +49,8 @@ export async function inspectUnit(target: SshTarget, name: string, fileNames: re
 
 /** Returns a command that replaces a file atomically. */
 export function formatWrite(path: string, text: string, mode: string, owner: string): string {
-  const [content, staged] = [Buffer.from(text).toString("base64"), shellQuote(`${path}.new`)];
+  const content = Buffer.from(text).toString("base64");
+  const staged = shellQuote(`${path}.new`);
   return `printf %s '${content}' | base64 -d > ${staged}; chown ${shellQuote(owner)} ${staged}; chmod ${mode} ${staged}; sync ${staged}; mv -f ${staged} ${shellQuote(path)}`;
 }
 
@@ -152,7 +153,8 @@ export async function removeUnit(
 ): Promise<void> {
   const { user } = await getLogin(target);
   if (data !== undefined) requireDedicatedDirectory(data, [`/home/${user}`, target.installDirectory]);
-  const [unit, directory] = [shellQuote(unitName(name)), unitConfigDirectory(name)];
+  const unit = shellQuote(unitName(name));
+  const directory = unitConfigDirectory(name);
   const files = [getUnitFile(name), ...[ownerFile, ...fileNames].map((file) => join(directory, file))];
   const script = [
     `systemctl disable --no-reload --now ${unit} 2>/dev/null || systemctl stop ${unit} 2>/dev/null || true`,

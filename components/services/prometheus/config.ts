@@ -81,7 +81,8 @@ function durationProblems(at: string, text: string | undefined): string[] {
 }
 
 function timeoutProblems(at: string, timeout: string | undefined, interval: string): string[] {
-  const [max, requested] = [milliseconds(interval), timeout === undefined ? undefined : milliseconds(timeout)];
+  const max = milliseconds(interval);
+  const requested = timeout === undefined ? undefined : milliseconds(timeout);
   if (max === undefined || requested === undefined || requested <= max) return [];
   return [problem(at, `at most the scrape interval (${interval})`, timeout)];
 }

@@ -268,10 +268,22 @@ function pickOutputs<Value extends object, Key extends keyof Value>(
 }
 
 const hostKeys = [
-  ...(["sshHost", "sshPort", "sshUser", "identityFile", "knownHostsFile", "jumpHost", "away"] as const),
-  ...(["installDirectory", "nodeBinary", "serviceUser", "programs", "settings"] as const),
-  ...(["startTimeout", "stopTimeout", "keepData"] as const),
-];
+  "sshHost",
+  "sshPort",
+  "sshUser",
+  "identityFile",
+  "knownHostsFile",
+  "jumpHost",
+  "away",
+  "installDirectory",
+  "nodeBinary",
+  "serviceUser",
+  "programs",
+  "settings",
+  "startTimeout",
+  "stopTimeout",
+  "keepData",
+] as const;
 
 function getUnitArgs({ plan, known, addresses, runtime }: HostsContext, host: Host, keys: Keys): NodeUnitArgs {
   const node = plan.apply((planned) => getNode(planned, host));

@@ -40,7 +40,9 @@ export function formatMonitoringTunnel({ spec, hosts }: HostClusterPlan): string
   const ports = [prometheus, alertmanager, grafana].flatMap((unit) => unit?.ports ?? []);
   const user = sshUser === undefined ? "" : `${sshUser}@`;
   const words = [
-    ...["ssh", "-N", ...ports.flatMap(({ port }) => ["-L", `${port}:127.0.0.1:${port}`])],
+    "ssh",
+    "-N",
+    ...ports.flatMap(({ port }) => ["-L", `${port}:127.0.0.1:${port}`]),
     ...(sshPort === undefined ? [] : ["-p", String(sshPort)]),
     ...(identityFile === undefined ? [] : ["-i", identityFile]),
     ...(knownHostsFile === undefined ? [] : ["-o", `UserKnownHostsFile=${knownHostsFile}`]),

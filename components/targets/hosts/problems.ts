@@ -21,7 +21,8 @@ export function hostProblems(spec: ClusterSpec): Problem[] {
   expect(members > 0, listOption, list, "a list with at least one host that has the role member");
   if (members === 0) return problems;
   for (const [index, host] of list.entries()) {
-    const [{ name, address, roles }, path] = [host, `${listOption}.${index}`];
+    const { name, address, roles } = host;
+    const path = `${listOption}.${index}`;
     expect(list.findIndex((other) => other.name === name) === index, `${path}.name`, name, "unique");
     expect(getNodeId(spec, host).length <= 63, `${path}.name`, name, `at most ${62 - spec.name.length} characters`);
     expect(list.findIndex((other) => other.address === address) === index, `${path}.address`, address, "unique");

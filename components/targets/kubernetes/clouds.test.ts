@@ -186,7 +186,8 @@ test("every Service that needs a record has the annotations of old and new exter
   const hostnames = (annotations: Record<string, string>) =>
     ["external-dns.kubernetes.io/hostname", "external-dns.alpha.kubernetes.io/hostname"].map((key) => annotations[key]);
   const [region] = mapAt(shipped["regions"])["list"] as { endpoint: string; domain: string }[];
-  const [endpoint, witness] = [new URL(region?.endpoint ?? "").host, `coordinator-witness-us-west-1.${region?.domain}`];
+  const endpoint = new URL(region?.endpoint ?? "").host;
+  const witness = `coordinator-witness-us-west-1.${region?.domain}`;
   assert.deepEqual(hostnames(annotationsOf(west, "public")), [endpoint, endpoint]);
   assert.deepEqual(hostnames(annotationsOf(west.witness, "voter-1")), [witness, witness]);
   const own = kubernetes({ annotations: { "external-dns.alpha.kubernetes.io/hostname": "a.test,b.test" } });

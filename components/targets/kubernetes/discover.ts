@@ -1,6 +1,7 @@
 /** Discovers a Kubernetes cluster's capabilities, for options that are set to `auto`. */
 import * as zlib from "node:zlib";
 import * as pulumi from "@pulumi/pulumi";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { anyArg, requirePlain } from "../../plan/args/plain.ts";
 import { offlinePreviewPrefix } from "../../plan/kubernetes-names.ts";
 import { BootstrapCheck } from "../../resources/host/backup.ts";
@@ -33,7 +34,7 @@ export async function discoverKubernetes(connection: KubernetesConnection): Prom
   try {
     return await queryCluster(connection);
   } catch (error) {
-    throw new pulumi.RunError(error instanceof Error ? error.message : String(error));
+    throw new pulumi.RunError(getErrorMessage(error));
   }
 }
 

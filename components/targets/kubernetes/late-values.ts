@@ -70,7 +70,8 @@ function getObjectKeys({ objects, witness }: KubernetesPlan): string[] {
 
 /** Throws if the real plan's objects differ from the shape's. */
 export function requireSameShape(shape: KubernetesPlan, plan: KubernetesPlan, outputs: readonly string[]): void {
-  const [before, after] = [getObjectKeys(shape), getObjectKeys(plan)];
+  const before = getObjectKeys(shape);
+  const after = getObjectKeys(plan);
   const differing = [...before.filter((key) => !after.includes(key)), ...after.filter((key) => !before.includes(key))];
   if (differing.length === 0) return;
   throw new Error(

@@ -140,9 +140,11 @@ describe("standby", () => {
       const { metadata } = getObjectSpec(objects, key)["template"] as { metadata: { labels: Record<string, string> } };
       return { namespace: "orders", labels: metadata.labels };
     };
-    const [node, balancer] = [podOf(west.objects, "nodes"), podOf(west.objects, "load-balancer")];
+    const node = podOf(west.objects, "nodes");
+    const balancer = podOf(west.objects, "load-balancer");
     const witness = podOf(west.witness?.objects ?? [], "nodes");
-    const [east, stranger] = [{ address: "10.2.0.9" }, { address: "10.9.0.9" }];
+    const east = { address: "10.2.0.9" };
+    const stranger = { address: "10.9.0.9" };
     const cases = [
       [node, witness, 8443, undefined],
       [node, east, 8443, undefined],

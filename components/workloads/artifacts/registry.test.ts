@@ -94,7 +94,8 @@ describe("the registry's URL", () => {
   const ingress = { target: { kind: "kubernetes", kubernetes: { ingress: { kind: "ingress", host: "a.internal" } } } };
   const external = (url: string) => ({ artifacts: { external_url: url } });
   const balancer = "https://192.0.2.1";
-  const [needsName, needsUrl] = [/security\.tls\.names$/, /artifacts\.external_url$/];
+  const needsName = /security\.tls\.names$/;
+  const needsUrl = /artifacts\.external_url$/;
   const cases: [title: string, spec: object, address: string, url: string | undefined, problem?: RegExp][] = [
     [
       "is the external URL",

@@ -35,7 +35,8 @@ describe("network policies", () => {
   });
 
   test("members and gateways reach the bucket only with the backend s3", () => {
-    const [bucket, other] = [{ address: "192.0.2.7" }, { address: "192.0.2.8" }];
+    const bucket = { address: "192.0.2.7" };
+    const other = { address: "192.0.2.8" };
     const s3 = { bucket: "blocks", endpoint: "http://192.0.2.7:9000" };
     for (const from of nodes) {
       assert.deepEqual(listOpenPorts({ backend: "s3", s3 }, from, bucket), [9000]);

@@ -1,5 +1,6 @@
 /** Polls the status of every member. */
 import type { Redundancy } from "@quorumkit/schema/internal/redundancy.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { parseAlarm, hasAlarm } from "../../store/etcd/alarms.ts";
 import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
 import type { MemberDirectory } from "./etcd-admin.ts";
@@ -99,7 +100,7 @@ export class MemberStatusPoller {
       const status = await clients.use(member, (client) => client.status({ timeoutMilliseconds }));
       return toMemberReport(member, status, performance.now() - startedAt);
     } catch (error) {
-      return createUnreachableReport(member, error instanceof Error ? error.message : String(error));
+      return createUnreachableReport(member, getErrorMessage(error));
     }
   }
 }

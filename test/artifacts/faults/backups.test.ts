@@ -67,7 +67,8 @@ test("a backup has the blocks that the leader lacks, stores each once, and resto
 });
 
 test("an upload that is open at the restore point does not cost a newer backup its blob", async (t) => {
-  const [folder, bucket] = [await createBackupFolder(t), await startBucket(t)];
+  const folder = await createBackupFolder(t);
+  const bucket = await startBucket(t);
   const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };
   const collection = { interval: "1s", grace_period: "3s", upload_ttl: "1h" };
   const node = await SingleNode.start(t, {
@@ -118,7 +119,8 @@ test("the blocks of an upload that is open at the restore point do not count as 
 });
 
 test("with a bucket, blocks stay while a backup needs them, and a drill reads them", async (t) => {
-  const [folder, bucket] = [await createBackupFolder(t), await startBucket(t)];
+  const folder = await createBackupFolder(t);
+  const bucket = await startBucket(t);
   const backup = { ...folder.config["backup"], enabled: true, drill: { enabled: false } };
   const node = await SingleNode.start(t, { ...fastCollection({ storage: bucket.storage }, "2s"), backup });
   const { client, setup } = node;

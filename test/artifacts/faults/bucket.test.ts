@@ -96,7 +96,9 @@ test("500 MB in chunks of 500 bytes are not kept in memory", async (t) => {
 test("a blob of 6 GiB is uploaded in chunks of 1 GiB, without a final copy", async (t) => {
   const bucket = await startBucket(t);
   const { client } = await SingleNode.start(t, { artifacts: { storage: bucket.storage } });
-  const [path, hash, template] = [await client.startUpload("huge"), createHash("sha256"), randomBytes(4 * mebibyte)];
+  const path = await client.startUpload("huge");
+  const hash = createHash("sha256");
+  const template = randomBytes(4 * mebibyte);
   const blockAt = (index: number): Buffer => Buffer.concat([Buffer.from(String(index)), template], template.length);
   for (let index = 0; index < 6 * 256;) {
     const { open, status } = client.begin("PATCH", path, Buffer.alloc(0), {});
@@ -108,7 +110,8 @@ test("a blob of 6 GiB is uploaded in chunks of 1 GiB, without a final copy", asy
     open.end();
     assert.equal(await status, 202);
   }
-  const [digest, sentBytes] = [`sha256:${hash.digest("hex")}`, bucket.sentBytes];
+  const digest = `sha256:${hash.digest("hex")}`;
+  const sentBytes = bucket.sentBytes;
   await client.expect(201, "PUT", `${path}?digest=${digest}`);
   assert.ok(bucket.sentBytes - sentBytes < mebibyte, "the last request reads nothing back");
   assert.equal((await listFiles(bucket.directory)).length, 6 * 256);

@@ -32,7 +32,8 @@ test("a cache node in front of three members", async (t) => {
   const gateway = cluster.setup(
     await addGateway(cluster, { artifacts: { cache_size: "100Mi", storage: { directory } } }),
   );
-  const [member, cache] = [new Client(cluster.setup("node-1")), new Client(gateway)];
+  const member = new Client(cluster.setup("node-1"));
+  const cache = new Client(gateway);
 
   await t.test("it fetches over libp2p, and refetches a flipped byte", async () => {
     await until("a block arrives over libp2p", 90_000, async () => {

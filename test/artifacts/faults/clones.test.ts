@@ -10,12 +10,17 @@ import { digestOf, fastCollection, findBlock, indexType, listFiles, SingleNode, 
 const base = "/api/v1/artifacts";
 
 test("a clone and its source never delete each other's blocks, and ownership can move to the clone", async (t) => {
-  const [folder, bucket] = [await createBackupFolder(t), await startBucket(t)];
+  const folder = await createBackupFolder(t);
+  const bucket = await startBucket(t);
   const backup = { ...folder.config["backup"], enabled: false, drill: { enabled: false } };
   const config = { ...fastCollection({ storage: bucket.storage }, "4s"), backup };
   const source = await SingleNode.start(t, { ...config, backup: { ...backup, enabled: true } });
   const createLayer = (): Buffer => randomBytes(200_000);
-  const [kept, shared, late, fenced, own] = [createLayer(), createLayer(), createLayer(), createLayer(), createLayer()];
+  const kept = createLayer();
+  const shared = createLayer();
+  const late = createLayer();
+  const fenced = createLayer();
+  const own = createLayer();
   await source.client.pushImage("kept", "v1", kept);
   await source.client.pushImage("fenced", "v1", fenced);
   const child = await source.client.pushImage("shared", "v1", shared);
@@ -60,7 +65,8 @@ test("a clone and its source never delete each other's blocks, and ownership can
   });
 
   await t.test("a new owner reclaims inherited blocks, and the source stops deleting them", async () => {
-    const [url, original] = [`${base}/-/ownership`, await locate(kept)];
+    const url = `${base}/-/ownership`;
+    const original = await locate(kept);
     await clone.client.expect(400, "POST", url, {});
     assert.deepEqual((await clone.client.expect(200, "GET", url)).json, { owner: false });
     assert.deepEqual((await clone.client.expect(200, "POST", url, { source_retired: true })).json, { owner: true });
@@ -77,7 +83,8 @@ test("a clone and its source never delete each other's blocks, and ownership can
 test("a restore does not replace the block directory of a running node", async (t) => {
   const backup = { ...(await createBackupFolder(t)).config["backup"], enabled: true, drill: { enabled: false } };
   const config = { backup, artifacts: { storage: { directory: folderFor(t) } } };
-  const [source, clone] = [await SingleNode.start(t, config), await SingleNode.create(t, config)];
+  const source = await SingleNode.start(t, config);
+  const clone = await SingleNode.create(t, config);
   await source.client.send("POST", "/api/v1/backups");
   await source.client.pushImage("newer", "v1");
   const { errors } = await runProcess("restore-data", "--config", clone.setup.file, "--backup-id", "latest");

@@ -24,10 +24,13 @@ test("for two minutes of constant collection on three members, every push and re
   const clients = cluster.others().map((id) => new Client(cluster.setup(id)));
   const any = (): Client => clients[Math.floor(Math.random() * 3)] ?? assert.fail();
   const end = Date.now() + 120_000;
-  let [pushes, released] = [0, 0];
+  let pushes = 0;
+  let released = 0;
   const cycle = async (_: unknown, index: number): Promise<void> => {
     // Pairs of artifacts share a repository.
-    const [name, tag, layer] = [`cycle${index % 10}`, `v${index}`, randomBytes(150_000)];
+    const name = `cycle${index % 10}`;
+    const tag = `v${index}`;
+    const layer = randomBytes(150_000);
     while (Date.now() < end) {
       const { digest } = await any().pushImage(name, tag, layer);
       await delay(Math.random() * 3_000);
@@ -67,17 +70,13 @@ test("retention deletes untagged versions, and keeps what tags, indexes and subj
     const index = await client.pushManifest(name, tag, { manifests: children }, indexType);
     return [index, ...children, await client.pushImage(name, undefined, undefined, { subject: index })];
   };
-  const [old, stable, newest] = [
-    await pushIndex("kept", "latest"),
-    await pushIndex("kept", "stable"),
-    await pushIndex("kept", "latest"),
-  ];
+  const old = await pushIndex("kept", "latest");
+  const stable = await pushIndex("kept", "stable");
+  const newest = await pushIndex("kept", "latest");
   const unknown = await client.pushBlob("kept", randomBytes(10));
   await client.pushManifest("kept", "custom", { blobs: [unknown] }, "application/x-unknown+json");
-  const [byDigest, [deleted = assert.fail(), child = assert.fail()]] = [
-    await client.pushImage("plain", undefined),
-    await pushIndex("plain", "v1"),
-  ];
+  const byDigest = await client.pushImage("plain", undefined);
+  const [deleted = assert.fail(), child = assert.fail()] = await pushIndex("plain", "v1");
   await client.reject(409, "DENIED", "DELETE", `/v2/plain/manifests/${child.digest}`);
   await client.expect(202, "DELETE", `/v2/plain/manifests/${deleted.digest}`);
 
@@ -105,8 +104,10 @@ test("retention deletes untagged versions, and keeps what tags, indexes and subj
 test("a download on one member outlasts the grace periods, while another member collects", async (t) => {
   const cluster = await startMembers(t, 3, fastCollection({ block_size: "1Mi" }));
   const leaderId = await cluster.leader();
-  const [leader, follower] = [cluster.setup(leaderId), cluster.setup(cluster.others(leaderId)[0] ?? "")];
-  const [client, bytes] = [new Client(leader), randomBytes(96 * mebibyte)];
+  const leader = cluster.setup(leaderId);
+  const follower = cluster.setup(cluster.others(leaderId)[0] ?? "");
+  const client = new Client(leader);
+  const bytes = randomBytes(96 * mebibyte);
   await client.expect(201, "PUT", `${base}/slow`, bytes);
   const download = await new Promise<IncomingMessage>((resolve) => get(`${follower.url}${base}/slow`, resolve));
   await client.expect(204, "DELETE", `${base}/slow`);

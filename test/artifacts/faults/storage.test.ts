@@ -90,9 +90,12 @@ async function readTree(directory: string): Promise<string[]> {
 }
 
 test("a single node on the filesystem", async (t) => {
-  const [directory, empty, foreign] = [folderFor(t), folderFor(t), folderFor(t)];
+  const directory = folderFor(t);
+  const empty = folderFor(t);
+  const foreign = folderFor(t);
   const marker = join(directory, "blocks", "cluster.json");
-  const [node, layer] = [await SingleNode.start(t, { artifacts: { storage: { directory } } }), randomBytes(1_000)];
+  const node = await SingleNode.start(t, { artifacts: { storage: { directory } } });
+  const layer = randomBytes(1_000);
   await node.client.pushImage("app", "v1", layer);
 
   await t.test("it refuses another cluster's directory, until the marker is deleted", async () => {
@@ -134,7 +137,9 @@ test("a single node on the filesystem", async (t) => {
 });
 
 test("a directory from before a restore in place is refused once it lacks newer content", async (t) => {
-  const [old, directory, backup] = [folderFor(t), folderFor(t), await configureBackups(t)];
+  const old = folderFor(t);
+  const directory = folderFor(t);
+  const backup = await configureBackups(t);
   const node = await SingleNode.start(t, { backup, artifacts: { storage: { directory: old } } });
   await node.client.pushImage("app", "v1", randomBytes(1_000));
   await backUp(node.setup.file);
@@ -151,7 +156,8 @@ test("a directory from before a restore in place is refused once it lacks newer 
 test("a single node on a bucket", async (t) => {
   const bucket = await startBucket(t);
   const other = withPrefix(bucket, "other");
-  const [node, layer] = [await SingleNode.start(t, { artifacts: { storage: bucket.storage } }), randomBytes(1_000)];
+  const node = await SingleNode.start(t, { artifacts: { storage: bucket.storage } });
+  const layer = randomBytes(1_000);
   const { client } = node;
   const manifest = await client.pushImage("app", "v1", layer);
   const waitForHealth = (status: string): Promise<boolean> =>
@@ -214,7 +220,8 @@ test("a single node on a bucket", async (t) => {
 test("a restore moves the content to other storage, and leaves the source as it is", async (t) => {
   const bucket = await startBucket(t);
   const { access_key_id, secret_access_key } = bucket.storage["s3"] as Record<string, string>;
-  const [fromDisk, fromBucket] = [await configureBackups(t), await configureBackups(t)];
+  const fromDisk = await configureBackups(t);
+  const fromBucket = await configureBackups(t);
   const source = await SingleNode.start(t, { backup: fromDisk, artifacts: { block_size: "64Ki" } });
   const layer = randomBytes(200_000);
   await source.client.pushImage("app", "v1", layer);
@@ -297,7 +304,8 @@ test("three members", async (t) => {
     for (const id of cluster.others()) await until(`${id} has the block`, 90_000, () => findBlock(blocksOf(id), block));
   };
   const killAll = () => Promise.all(cluster.others().map((id) => cluster.kill(id)));
-  const [kept, newer] = [randomBytes(1_000), randomBytes(1_000)];
+  const kept = randomBytes(1_000);
+  const newer = randomBytes(1_000);
   await client.pushImage("app", "v1", kept);
   await backUp(file);
   const { last_full: backupId } = (await client.expect(200, "GET", "/api/v1/backups")).json["latest"] as {

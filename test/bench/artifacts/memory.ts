@@ -26,7 +26,8 @@ export async function measureMemory({ url, pid }: Server, gibibytes: number): Pr
   };
   async function* generate(): AsyncGenerator<Buffer> {
     // A keystream is incompressible, and faster to generate than random bytes.
-    const [cipher, zeros] = [createCipheriv("aes-128-ctr", randomBytes(16), randomBytes(16)), Buffer.alloc(mebibyte)];
+    const cipher = createCipheriv("aes-128-ctr", randomBytes(16), randomBytes(16));
+    const zeros = Buffer.alloc(mebibyte);
     while (offsets.push < size) {
       const chunk = cipher.update(zeros);
       await record("push", chunk);

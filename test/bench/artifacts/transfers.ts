@@ -150,7 +150,8 @@ export async function compareTransfers(servers: Readonly<Record<Side, Server>>):
   for (let round = 0; round <= roundCount; round += 1) {
     const files = new Map<string, string>();
     for (let index = 0; index < blobsPerRound; index += 1) {
-      const [content, file] = [randomBytes(mebibytes * 2 ** 20), join(folder.path, String(index))];
+      const content = randomBytes(mebibytes * 2 ** 20);
+      const file = join(folder.path, String(index));
       await writeFile(file, content, { flush: true });
       files.set(digestOf(content), file);
     }

@@ -2,7 +2,8 @@
 import { createScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/testing/scheduler.ts";
 
 export const placementBackends = 64;
-const [warmRounds, rounds] = [20_000, 50_000];
+const warmRounds = 20_000;
+const rounds = 50_000;
 
 /** @returns microseconds of CPU time */
 export async function measurePlacement(): Promise<number> {

@@ -123,7 +123,8 @@ export async function measureCluster(
   const subject = await startSubject(t, command, seconds);
   const readTerm = async (): Promise<number> =>
     ((await requestJson(`http://127.0.0.1:${subject.direct[0]}/api/v1/ready`)).body as { term: number }).term;
-  const [pids, term] = [new Set(await subject.listPids()), await readTerm()];
+  const pids = new Set(await subject.listPids());
+  const term = await readTerm();
   const phases = [
     ...(await addIdleWorkers(subject)),
     ...(await pauseMembers(subject)),

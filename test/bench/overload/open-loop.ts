@@ -34,7 +34,9 @@ export async function offer(
   const pools = ports.map((port) => ({ port, idle: [] as Connection[] }));
   const latencies: number[] = [];
   const failed: Record<number, number> = {};
-  let [sent, pending, shed] = [0, 0, 0];
+  let sent = 0;
+  let pending = 0;
+  let shed = 0;
   const send = (): void => {
     const { port, idle } = pools[sent % pools.length] as (typeof pools)[number];
     let reused = idle.pop();

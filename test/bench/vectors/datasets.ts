@@ -55,7 +55,8 @@ export async function embedSentences(count: number): Promise<Dataset> {
     );
     if (shuffled.length < total) throw new Error(`WordNet has only ${shuffled.length} example sentences`);
     await publishDirectory(directory, async (temporary) => {
-      const [input, output] = [join(temporary, "sentences.txt"), join(temporary, "vectors.f32")];
+      const input = join(temporary, "sentences.txt");
+      const output = join(temporary, "vectors.f32");
       await writeFile(
         input,
         shuffled.slice(0, total).map(({ text }) => `${text}\n`),

@@ -54,7 +54,10 @@ async function compareApis(
     for (const api of apis) {
       const before = await readCpu();
       const { length } = await runLoad(api.searches, delay(1000 * seconds));
-      if (round > 0) [api.count, api.cpu] = [api.count + length, api.cpu + (await readCpu()) - before];
+      if (round > 0) {
+        api.count = api.count + length;
+        api.cpu = api.cpu + (await readCpu()) - before;
+      }
     }
   }
   return Object.fromEntries(apis.map((api) => [api.name, { per_cpu_second: api.count / api.cpu }]));
@@ -79,7 +82,8 @@ export async function measureQdrantApi(
   const ids = running.others();
   for (const id of ids) running.setup(id).command = program;
   await cluster.launch(...ids);
-  const [urls, pids] = [ids.map((id) => running.setup(id).url), ids.map((id) => running.process(id).pid ?? 0)];
+  const urls = ids.map((id) => running.setup(id).url);
+  const pids = ids.map((id) => running.process(id).pid ?? 0);
   const three = await compareApis("three members", urls, pids, dataset, seconds);
   return { dataset: `Qdrant API, ${dataset.count} x ${dataset.dimension}`, servers: { ...single, ...three } };
 }

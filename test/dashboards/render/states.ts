@@ -20,7 +20,8 @@ export function states(data: PanelData, box: { width: number; height: number }, 
   if (series.length === 0) return noData(data);
   const legendHeight = 20;
   const height = box.height - legendHeight;
-  const [start, end] = [shown.start.getTime() / 1000, shown.end.getTime() / 1000];
+  const start = shown.start.getTime() / 1000;
+  const end = shown.end.getTime() / 1000;
   const x = (at: number): number => left + ((at - start) / (end - start)) * (box.width - left - 10);
   const rowHeight = (height - bottom) / series.length;
   const seen = new Map<string, string>();

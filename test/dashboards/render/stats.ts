@@ -45,7 +45,8 @@ export function gauge(data: PanelData, { width, height }: Box): string {
   if (figure === undefined) return noData(data);
   const { min = 0, max = 1, thresholds } = data.panel.fieldConfig?.defaults ?? {};
   const radius = Math.min(width / 2 - 14, height - 34);
-  const [cx, cy] = [width / 2, (height + radius) / 2 + 2];
+  const cx = width / 2;
+  const cy = (height + radius) / 2 + 2;
   const fraction = (value: number): number => Math.min(1, Math.max(0, (value - min) / (max - min)));
   const arc = (from: number, to: number, r: number, color: string, thick: number): string => {
     const at = (part: number) =>

@@ -60,7 +60,8 @@ function renderChart(
   const values = drawn.flatMap((line) => line.values.map(({ value }) => value)).filter(Number.isFinite);
   const low = Math.min(min ?? 0, ...values);
   const high = max ?? (Math.max(...values, low) * 1.06 || 1);
-  const [start, end] = [shown.start.getTime() / 1000, shown.end.getTime() / 1000];
+  const start = shown.start.getTime() / 1000;
+  const end = shown.end.getTime() / 1000;
   const x = (at: number): number => margin.left + ((at - start) / (end - start)) * (width - margin.left - margin.right);
   const bottom = height - margin.bottom;
   const y = (value: number): number => bottom - ((value - low) / (high - low || 1)) * (bottom - margin.top);
@@ -130,7 +131,8 @@ function lowerEdge(
   base: string,
   x: (at: number) => number,
 ): string {
-  const [first, last] = [segment[0]?.at ?? 0, segment.at(-1)?.at ?? 0];
+  const first = segment[0]?.at ?? 0;
+  const last = segment.at(-1)?.at ?? 0;
   const below = under?.filter((point) => point.at >= first && point.at <= last) ?? [];
   return below.length > 0 ? below.reverse().map(at).join("L") : `${px(x(last))} ${base}L${px(x(first))} ${base}`;
 }

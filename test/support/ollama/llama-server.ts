@@ -35,10 +35,24 @@ export async function startLlamaServer({ model, apiKey, port = 0 }: LlamaServerO
   const file = join(directory, "tiny.gguf");
   await writeFile(file, tinyModelFile());
   const args = [
-    ...["--model", file, "--alias", model, "--api-key", apiKey, "--host", "127.0.0.1", "--port", String(port)],
-    ...["--threads", "1", "--embeddings", "--pooling", "mean"],
+    "--model",
+    file,
+    "--alias",
+    model,
+    "--api-key",
+    apiKey,
+    "--host",
+    "127.0.0.1",
+    "--port",
+    String(port),
+    "--threads",
+    "1",
+    "--embeddings",
+    "--pooling",
+    "mean",
     // The server fails on the invalid UTF-8 that the model's random weights would produce.
-    ...["--grammar", "root ::= [a-z]{20}"],
+    "--grammar",
+    "root ::= [a-z]{20}",
   ];
   const env = { PATH: process.env["PATH"] ?? "", HOME: directory };
   const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"], env });

@@ -116,7 +116,7 @@ function attempt<Result>(file: string, problems: string[], work: () => Result): 
   try {
     return work();
   } catch (error) {
-    problems.push(`${file}: ${error instanceof Error ? error.message : String(error)}`);
+    problems.push(`${file}: ${String(error)}`);
     return undefined;
   }
 }

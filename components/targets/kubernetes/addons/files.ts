@@ -33,7 +33,8 @@ export function planFiles(
   const planned = files.map((directory, position) => {
     const name = `files${numbered(position + 1)}`;
     const own = directory.files.filter(({ name }) => existingConfigMaps[name] === undefined);
-    const [plainFiles, secretFiles] = [own.filter((file) => !isSecret(file)), own.filter(isSecret)];
+    const plainFiles = own.filter((file) => !isSecret(file));
+    const secretFiles = own.filter(isSecret);
     const objects = [...planData("config", plainFiles), ...planData("secret", secretFiles)];
     const volume: Volume = {
       name,

@@ -118,7 +118,8 @@ function matchesPeer(
 
 export function isInCidr(cidr: string, address: string): boolean {
   const [network = "", prefix = ""] = cidr.split("/");
-  const [family, addressFamily] = [isIP(network), isIP(address)];
+  const family = isIP(network);
+  const addressFamily = isIP(address);
   if (family === 0 || family !== addressFamily) return false;
   const name = family === 4 ? "ipv4" : "ipv6";
   const blocks = new BlockList();
@@ -180,7 +181,9 @@ function receiverProblems(layout: Layout, policies: readonly Policy[], pods: Pod
   const peers = policies.flatMap(({ spec }) => spec?.egress ?? []).flatMap(({ to = [] }) => to);
   const listed = peers.flatMap(({ ipBlock }) => ipBlock?.cidr.split("/")[0] ?? []);
   return listAlertReceivers(layout).flatMap(({ name, path, url }): Problem[] => {
-    const [host, port, namespace] = [getUrlHost(url), getUrlPort(url), findServiceNamespace(layout.spec, url)];
+    const host = getUrlHost(url);
+    const port = getUrlPort(url);
+    const namespace = findServiceNamespace(layout.spec, url);
     if (/^(?:localhost|127\.[\d.]+|::1)$/.test(host)) {
       const want = "the name of a Service, or an address that pods can reach";
       const message = `alerts to ${name} stay in Alertmanager's pod, because its URL has a loopback address. Fix: use ${want}`;

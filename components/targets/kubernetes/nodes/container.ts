@@ -64,7 +64,8 @@ export function nodeContainer(
 /** Returns the `--config` arguments. Later files override earlier ones. `pod` is the pod name or a variable for it. */
 export function configArguments(pod: string, role: PlannedNode["role"] = "member"): string[] {
   const { cold, secret, hot, credentials } = directories;
-  const [own, shared] = [`${hot}/${pod}.yaml`, `${credentials}/${configFile}`];
+  const own = `${hot}/${pod}.yaml`;
+  const shared = `${credentials}/${configFile}`;
   // The credentials are a member's, and contain every list that has a secret. A gateway's own list must replace it.
   const reloaded = role === "gateway" ? [shared, own] : [own, shared];
   const files = [`${cold}/${configFile}`, `${secret}/${configFile}`, ...reloaded];

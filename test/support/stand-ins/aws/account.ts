@@ -31,7 +31,8 @@ export async function createStubAccount(
   if (kubeconfig !== undefined) {
     const config = new KubeConfig();
     config.loadFromFile(kubeconfig);
-    const [cluster, user] = [config.getCurrentCluster(), config.getCurrentUser()];
+    const cluster = config.getCurrentCluster();
+    const user = config.getCurrentUser();
     const read = async (file?: string, data = "") =>
       file === undefined ? Buffer.from(data, "base64") : readFile(file);
     const ca = await read(cluster?.caFile, cluster?.caData);

@@ -95,7 +95,8 @@ function reserveName(operation: string, kind: string, inputs: Values): void {
 }
 
 function record(operation: string, urn: string, inputs: Values): Values {
-  const [kind, name] = [getKind(urn), urn.split("::").at(-1) ?? ""];
+  const kind = getKind(urn);
+  const name = urn.split("::").at(-1) ?? "";
   if (kind === "Secret" || kind === "Bucket") reserveName(operation, kind, inputs);
   appendFileSync(join(directory, "operations"), `${JSON.stringify({ operation, kind, name, inputs })}\n`);
   return operation === "delete" ? {} : { ...inputs, ...getOutputs(kind, name, inputs) };
