@@ -54,6 +54,8 @@ const defaultTiming = {
   rosterMilliseconds: 2_000,
   /** How often the leader checks for learners: while there are none, and while there are any. */
   promotion: { idle: 5_000, learning: 500 },
+  /** How long a learner may stay without a name before the leader removes it. */
+  abandonedLearnerMilliseconds: 30_000,
   /** How long a member must be unresponsive to be considered lost, and the minimum time between two rejoins. */
   lost: { unresponsiveMilliseconds: 10_000, cooldownMilliseconds: 60_000 },
 };

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Changes } from "../support/pulumi-project.ts";
 import type { Random } from "../support/random.ts";
+import { until } from "../support/until.ts";
 import { connect, debug, type Member } from "./cluster.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Stack } from "./stack.ts";
@@ -58,12 +59,15 @@ async function countMembers(stack: Stack): Promise<number | undefined> {
   return (response?.body as { members?: unknown[] } | undefined)?.members?.length;
 }
 
-/** Waits for nothing, because the update has. */
+/** Does not wait for the voters, because the update has. */
 async function assertConverged(stack: Stack): Promise<Member> {
   const { members } = await stack.poll<{ members: { node_id: string; voter: boolean }[] }>("/api/v1/cluster/members");
   assert.deepEqual(
-    members.map(({ node_id: id, voter }) => `${id} ${voter}`).sort(),
-    stack.members.map(({ id }) => `${id} true`).sort(),
+    members.flatMap(({ node_id: id, voter }) => (voter ? id : [])).sort(),
+    stack.members.map(({ id }) => id).sort(),
+  );
+  await until("the leader has removed the learners", 180_000, async () =>
+    (await countMembers(stack)) === stack.members.length ? true : undefined,
   );
   await stack.shell(`pulumi preview --stack ${stack.name} --expect-no-changes`);
   return stack.findLeader();

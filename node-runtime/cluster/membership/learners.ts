@@ -79,17 +79,19 @@ export class Admissions {
 
 /** Runs on every node, but only the leader acts. */
 export function startLearnerPromoter(context: ClusterContext): Loop {
+  const firstSeen = new Map<string, number>();
   return new Loop({
-    round: () => promoteLearners(context),
+    round: () => promoteLearners(context, firstSeen),
     onError: logFirstFailure(context.logger, "cannot check the learners for promotion"),
   });
 }
 
-async function promoteLearners(context: ClusterContext): Promise<number> {
+async function promoteLearners(context: ClusterContext, firstSeen: Map<string, number>): Promise<number> {
   const { idle, learning } = context.timing.promotion;
   if (!context.isLeader()) return idle;
   const { members } = await context.directory.read();
   for (const member of members) if (member.learner && member.started) await promote(context, member);
+  await removeAbandonedLearners(context, members, firstSeen);
   await finishReplacements(context);
   return members.some(({ learner }) => learner) ? learning : idle;
 }
@@ -109,6 +111,28 @@ async function promote(context: ClusterContext, learner: Member): Promise<void> 
   }
   logger.info({ node: getMemberName(learner) }, "a learner has caught up and was promoted to a voter");
   changes.emit("membership");
+}
+
+/**
+ * A learner that never started, and that neither the config nor an admission names, is left from a scale-up that was reverted.
+ * It has no data, it blocks every join, and remove-node cannot name it.
+ * @param firstSeen by member id. The delay covers a leader that has yet to receive the config with the new node.
+ */
+async function removeAbandonedLearners(
+  { client, directory, logger, changes, now, timing }: ClusterContext,
+  members: readonly Member[],
+  firstSeen: Map<string, number>,
+): Promise<void> {
+  const abandoned = members.filter(({ learner, started, nodeId }) => learner && !started && nodeId === null);
+  for (const id of firstSeen.keys()) if (!abandoned.some((member) => member.id === id)) firstSeen.delete(id);
+  for (const { id, peerUrls } of abandoned) {
+    const since = firstSeen.get(id) ?? now();
+    firstSeen.set(id, since);
+    if (now() - since < timing.abandonedLearnerMilliseconds) continue;
+    directory.update(await client.memberRemove(id));
+    logger.info({ peerUrls }, "removed a learner that never started, and that the config no longer lists");
+    changes.emit("membership");
+  }
 }
 
 /** Removes each node that is being replaced as soon as its successor is a voter. */

@@ -76,6 +76,15 @@ test("an admitted node becomes a learner and is promoted, and a replaced node is
   assert.deepEqual(await events("member-removed"), [old]);
 });
 
+test("removes a learner that never started and that nothing names, so that it blocks no join", async (t) => {
+  const cluster = await startTestCluster(t, 3);
+  const leader = cluster.node(await cluster.leader());
+  const { member } = await leader.membership.addLearner(["http://127.0.0.1:1"]);
+  assert.equal(member.nodeId, null);
+  await until(async () => (await leader.pollMembers()).reports.length === 3);
+  await leader.membership.addLearner([(await cluster.members.reserve("node-4")).peerUrl]);
+});
+
 test("a leaving leader transfers leadership first, and the last member cannot leave", async (t) => {
   const cluster = await startTestCluster(t, 3);
   const leader = await cluster.leader();

@@ -16,6 +16,7 @@ export const quickTiming: Partial<ClusterTiming> = {
   pollIntervalMilliseconds: 300,
   graceMilliseconds: 1_000,
   rosterMilliseconds: 200,
+  abandonedLearnerMilliseconds: 2_000,
   promotion: { idle: 300, learning: 100 },
 };
 
