@@ -1,5 +1,9 @@
 /** Decides which host reboots next, and whether it may do so now. Pure. */
-import { findAgreedLeader, type MemberStatus } from "@quorumkit/components/internal/provider/cluster/formation.ts";
+import {
+  findAgreedLeader,
+  isView,
+  type MemberStatus,
+} from "@quorumkit/components/internal/provider/cluster/formation.ts";
 import { evaluateRollout, isStop } from "@quorumkit/components/internal/provider/cluster/rollout.ts";
 import type { RolloutStep } from "@quorumkit/schema/internal/rollout.ts";
 import type { DeployedHost } from "./stack-state.ts";
@@ -46,6 +50,8 @@ export function listProblems({ host, unavailable, problems }: HostStatus): strin
 
 function planNextStop(pending: readonly DeployedHost[], statuses: readonly MemberStatus[]): RolloutStep | undefined {
   const restart = pending.flatMap(({ node }) => node?.id ?? []);
+  // A reboot removes no member, so those that are away still count as voters.
+  const elsewhere = statuses.flatMap(({ view }) => (isView(view) ? view.members.map(({ id }) => id) : []));
   // Like the pods of a StatefulSet, hosts can restart in any order, so the leader goes last without a transfer in advance.
-  return evaluateRollout(statuses, { restart, isStatefulSet: true }).steps.find(isStop);
+  return evaluateRollout(statuses, { restart, elsewhere, isStatefulSet: true }).steps.find(isStop);
 }

@@ -16,7 +16,9 @@ const edge = createHost("edge", { isMember: false, node: undefined });
 /** Healthy hosts whose leader is orders-a. The members that are away do not respond. */
 function observe(hosts: readonly DeployedHost[]): HostStatus[] {
   const members = hosts.flatMap(({ node, isAway }) =>
-    node === undefined ? [] : [{ id: node.id, voter: true, ...(isAway && { unreachable: true as const }) }],
+    node === undefined
+      ? []
+      : [{ id: node.id, voter: true, addedByApi: false, ...(isAway && { unreachable: true as const }) }],
   );
   const view = { clusterId: "1", leader: "orders-a", members };
   const response = { ready: true, reasons: [], waitingForMembers: false, checksum: "", generation: 0, version: "" };
@@ -68,6 +70,7 @@ test("no member stops if the quorum needs it", async () => {
   const { rebooted, error } = await run([a, b, away]);
   assert.deepEqual(rebooted, []);
   assert.match(error, /^orders-b may not stop: 1 of 3 members would be ready.*not ready: orders-e\n.*--host a b$/);
+  assert.deepEqual((await run([a, b, c, { ...d, isAway: true }, away])).rebooted, []);
 });
 
 test("the first problem ends the command, which names the remaining hosts", async () => {
