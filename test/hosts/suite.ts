@@ -30,7 +30,7 @@ async function startRentedHosts(shared: AsyncDisposableStack): Promise<Environme
   };
 }
 
-export const hostProcedures: readonly Procedure<HostStack>[] = [
+const hostProcedures: readonly Procedure<HostStack>[] = [
   { name: "reboot the leader's host, and then all hosts", members: 3, run: reboot },
   { name: "partition the leader's host", members: 3, run: partition },
   { name: "replace a dead host", members: 3, run: replaceDeadHost },

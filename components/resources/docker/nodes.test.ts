@@ -106,7 +106,8 @@ describe("nodes", () => {
 
   test("get their files next to their config, and an admission file for rejoining", async () => {
     await deployNodes();
-    const { files, config, owner, ...inputs } = getInputs(resources, "orders-orders-2-config");
+    const { files, config, owner, rolls, ...inputs } = getInputs(resources, "orders-orders-2-config");
+    assert.match(String(rolls), /^[0-9a-f]{64}$/);
     assert.deepEqual(unwrapSecret(files), { "join-token": "the-token", "node.key": "key of orders-2" });
     assert.equal((config as { node: { id: string } }).node.id, "orders-2");
     assert.deepEqual(owner, isRoot ? { uid: 10_001, gid: 10_001 } : undefined);
@@ -115,6 +116,7 @@ describe("nodes", () => {
       container: "stack-orders-2",
       dockerHost,
       address: "http://127.0.0.1:8081",
+      members: [0, 1, 2].map((index) => ({ id: `orders-${index + 1}`, address: `http://127.0.0.1:808${index}` })),
     });
     const { envs, mounts } = getInputs(resources, "orders-orders-2");
     assert.deepEqual(envs, ["QUORUMKIT_ADMISSION_FILE=/etc/quorumkit/admission"]);
@@ -139,6 +141,7 @@ describe("nodes", () => {
       nodeId: "orders-2",
       configChecksum: plan.nodes[1]?.checksum,
       members: ["http://127.0.0.1:8080", "http://127.0.0.1:8082"],
+      mayWait: false,
       startTimeout: "90s",
     });
   });

@@ -77,7 +77,8 @@ function readDashboards(provider: string, path: string | undefined, problems: st
     const file = join(path, name);
     const document = attempt(file, problems, () => JSON.parse(readFileSync(file, "utf8")) as Document);
     if (document === undefined) return [];
-    const [uid, title] = [text(document["uid"]), text(document["title"])];
+    const uid = text(document["uid"]);
+    const title = text(document["title"]);
     if (!uid || !title) problems.push(`${file}: a dashboard needs a uid and a title`);
     return [{ uid: uid ?? "", title: title ?? "", file, document }];
   });
