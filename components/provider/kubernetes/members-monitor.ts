@@ -14,7 +14,7 @@ import {
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
 import { describeRefusal, type Rollout } from "../cluster/rollout.ts";
 import { forceHint } from "../cluster/safe-stop.ts";
-import { waitsForData } from "../node/ready.ts";
+import { isRemoved, waitsForData } from "../node/ready.ts";
 import { describeWaiting, type RemoteMembers, isWaitingForMembers } from "./cross-region.ts";
 import type { KubernetesClient } from "./connection.ts";
 import {
@@ -99,6 +99,8 @@ interface PollOptions {
 
 interface PodHistory {
   uid: string;
+  /** Whether the pod existed before the monitor. */
+  isOriginal: boolean;
   restarts: number;
   /** When the pod was last ready, or first observed. */
   lastReady: number;
@@ -169,7 +171,8 @@ export class MembersMonitor {
     const replaceable = current && set.spec.updateStrategy.type === "OnDelete" ? pods : [];
     const outdated = replaceable
       .filter((pod) => pod !== undefined)
-      .filter((pod) => pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired));
+      .filter((pod) => pod.metadata.deletionTimestamp === undefined)
+      .filter((pod) => !isUpToDate(pod, desired) || this.#awaitsReadmission(pod, statuses));
     const memberPods = statuses.map((each, index) => ({
       status: each,
       isOutdated: outdated.some((pod) => pod === pods[index]),
@@ -199,6 +202,12 @@ export class MembersMonitor {
       // A cross-region quorum tolerates the loss of an entire region.
       colocations: remoteMembers === undefined ? findQuorumColocations(pods) : [],
     };
+  }
+
+  /** A removed member reads its new admission only when it starts. One new pod is enough to find out. */
+  #awaitsReadmission({ metadata: { name } }: Pod, statuses: readonly MemberStatus[]): boolean {
+    const { response } = statuses.find(({ node }) => node.id === name) ?? {};
+    return isRemoved(response) && this.#histories.get(name)?.isOriginal === true;
   }
 
   /** Kubernetes still reports a pod as ready for a few probes after the other regions are lost. */
@@ -252,6 +261,7 @@ export class MembersMonitor {
     const restarts = known === undefined ? countRestarts(pod) : 0;
     const history: PodHistory = {
       uid,
+      isOriginal: known === undefined,
       restarts,
       lastReady: Date.now(),
       stuckSince: undefined,

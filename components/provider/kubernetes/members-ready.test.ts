@@ -249,6 +249,14 @@ describe("with the OnDelete strategy", () => {
     ]);
   });
 
+  test("replaces the pod of a removed member once, so that it reads its new admission", async () => {
+    simulateReplacement();
+    for (const id of ids) pod(id, { revision: "r2", ...(id === "orders-3" && { ready: false, status: runningNode }) });
+    responses.set("orders-3", { ready: false, reasons: ["orders-3 was removed from cluster orders"] });
+    await assert.rejects(handler.update(context, "id", {}, inputs()), /was removed from cluster/);
+    assert.deepEqual(removed(), ["orders-3 uid-orders-3"]);
+  });
+
   test("stops if a replaced pod does not come back", async () => {
     simulateReplacement((id) => id !== "orders-3");
     await assert.rejects(

@@ -49,6 +49,9 @@ export const timings: MonitorTimings = {
   failingMs: 60_000,
 };
 
+/** A member that is down has nothing to hand over. If it hangs, the pod's own grace period would outlast the update. */
+const downGraceSeconds = 30;
+
 export function membersReady({ connect, withNodes, api, timings }: MembersReadyDeps): Handler {
   const withMonitor = async <Result>(
     inputs: Inputs,
@@ -125,7 +128,9 @@ export function membersReady({ connect, withNodes, api, timings }: MembersReadyD
         if (report.unrecoverable.length > 0 || Date.now() + timings.pollMs >= deadline)
           throw new Error(describeFailure(inputs, { ...report, lines }));
         for (const { metadata } of report.outdated) {
-          await kubernetes.remove(corePath(inputs.namespace, "pods", metadata.name), metadata.uid, signal);
+          const isDown = rollout.members.some(({ id, state }) => id === metadata.name && state === "down");
+          const path = corePath(inputs.namespace, "pods", metadata.name);
+          await kubernetes.remove(path, metadata.uid, signal, isDown ? downGraceSeconds : undefined);
           // The new pod counts from zero.
           tracker = new ProgressTracker();
           await log("info", `replacing pod ${metadata.name}`);

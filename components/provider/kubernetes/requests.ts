@@ -22,7 +22,7 @@ export interface KubernetesRequests {
   /** Returns the created object. */
   post: (path: string, body: unknown, signal?: AbortSignal) => Promise<unknown>;
   /** Deletes an object, with `uid` as a precondition if given. Succeeds if the object is already gone. */
-  remove: (path: string, uid: string | undefined, signal?: AbortSignal) => Promise<void>;
+  remove: (path: string, uid: string | undefined, signal?: AbortSignal, gracePeriodSeconds?: number) => Promise<void>;
 }
 
 /** The API rejected a request. */
@@ -164,8 +164,8 @@ export function createRequests(
     },
     post: async (path, body, signal) =>
       parse(await call({ method: "POST", path, body, type: "application/json" }, signal)),
-    remove: async (path, uid, signal) => {
-      const body = uid === undefined ? {} : { preconditions: { uid } };
+    remove: async (path, uid, signal, gracePeriodSeconds) => {
+      const body = { gracePeriodSeconds, ...(uid !== undefined && { preconditions: { uid } }) };
       // 409: a different object has that name by now.
       await call({ method: "DELETE", path, body, type: "application/json" }, signal, [404, 409]);
     },

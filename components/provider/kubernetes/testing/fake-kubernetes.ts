@@ -49,8 +49,8 @@ export class FakeKubernetes implements KubernetesClient {
     this.posts.push([path, body]);
     return await this.onPost(path, body);
   };
-  remove = (path: string, uid?: string): Promise<void> => {
-    this.removed.push(uid === undefined ? path : `${path} ${uid}`);
+  remove = (path: string, uid?: string, _signal?: AbortSignal, gracePeriodSeconds?: number): Promise<void> => {
+    this.removed.push([path, uid ?? [], gracePeriodSeconds ?? []].flat().join(" "));
     this.onRemove(path);
     return Promise.resolve();
   };
