@@ -12,6 +12,7 @@ import { nodeApi } from "@quorumkit/components/internal/provider/cluster/node-ap
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import { readJournal } from "@quorumkit/components/internal/provider/unit/remote-unit.ts";
 import { isHealthy } from "@quorumkit/components/internal/provider/unit/service-handler.ts";
+import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import type { WaitOptions } from "../recover/platform.ts";
 import { decideNextHost, type HostStatus, listProblems } from "./next-host.ts";
 import { formatJob, jobName, type JobStatus, readJobStatus, startJob } from "./reboot-job.ts";
@@ -118,7 +119,11 @@ export function createHostDriver(
         [host],
         (seen) => seen.flatMap(listProblems),
         () => `host ${host.name} has rebooted, but is not healthy`,
-      );
+      ).catch(async (error: unknown) => {
+        if (signal.aborted || host.node === undefined) throw error;
+        const journal = await readJournal(host.ssh, host.node.id).catch(getErrorMessage);
+        throw new Error(`${getErrorMessage(error)}\nLast log lines:\n${journal}`, { cause: error });
+      });
     },
   };
 }

@@ -181,7 +181,10 @@ test("if two of three members have lost their data, the preview names `recover q
   assert.match(await preview("succeeds"), /warning: 2 of 3 members .*recover quorum/);
 });
 
-test("a destroy removes the units", async () => {
-  await stack.shell("pulumi destroy --skip-preview");
-  for (const { host } of stack.list) assert.equal(await host.run("systemctl list-units -q 'quorumkit-*'"), "");
+test("a destroy fails for an unreachable host unless it is given up, and removes the units of the others", async () => {
+  await at(2).host.powerOff();
+  await assert.rejects(stack.shell("pulumi destroy --skip-preview"), /QUORUMKIT_DELETE_UNREACHABLE=true/);
+  await stack.shell("QUORUMKIT_DELETE_UNREACHABLE=true pulumi destroy --skip-preview");
+  for (const { host } of stack.list.slice(0, 2))
+    assert.equal(await host.run("systemctl list-units -q 'quorumkit-*'"), "");
 });

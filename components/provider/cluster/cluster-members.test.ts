@@ -334,6 +334,8 @@ describe("other changes of the membership", () => {
     const nodes = (old["nodes"] as { id: string }[]).map((node) => ({ ...node, away: node.id === "c" }));
     await handler.update(context, "orders", old, { ...old, nodes });
     model.voters.pop();
+    const { notes } = await handler.diff(context, "orders", { ...old, nodes }, { ...old, nodes });
+    assert.match(notes.join(), /c is away, but is no longer a voter/);
     await assert.rejects(handler.update(context, "orders", old, { ...old, nodes }), /does not list c among the voting/);
   });
 

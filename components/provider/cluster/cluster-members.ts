@@ -55,6 +55,10 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>): Handler {
       const steps = rollout.steps.filter(({ action }) => action === "add" || action === "remove");
       const notes = describeSteps(rollout, steps);
       if (rollout.surplus.length > 0) notes.push(`${rejectionNotePrefix}${describeSurplus(rollout)}`);
+      const absent = goals.elsewhere.filter((id) => !rollout.members.some((member) => member.id === id));
+      notes.push(
+        ...absent.map((id) => `${rejectionNotePrefix}${id} is away, but is no longer a voter. Fix: replace its host`),
+      );
       if (changes.length > 0) return { notes };
       notes.push(...down.map((id) => `waits for ${id}, which is not ready`));
       notes.push(...listBacklogs(statuses), ...listPendingRotations(statuses));

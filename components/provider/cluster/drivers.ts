@@ -40,7 +40,10 @@ async function inspectNodeUnit(ssh: SshTarget, id: string): Promise<RunningNode 
   const { active, files, unitText = "" } = await inspectUnit(ssh, id, [configFileName]);
   const config = active ? parseConfig(files[configFileName]) : undefined;
   const revision = new RegExp(`^${revisionSetting}=(.*)$`, "m").exec(unitText)?.[1] ?? "";
-  return config && { rolls: `${restartChecksum(config)}:${revision}`, address: apiAddress(config, ssh.host) };
+  if (config === undefined) return undefined;
+  // The host may have a new address, at which the node does not listen yet.
+  const address = apiAddress(config, config.node.address ?? ssh.host);
+  return { rolls: `${restartChecksum(config)}:${revision}`, address };
 }
 
 async function inspectNodeContainer(ref: ContainerRef): Promise<RunningNode | undefined> {

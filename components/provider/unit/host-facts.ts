@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { shellQuote } from "@quorumkit/schema";
 import type * as z from "zod";
-import { getNodeBinary, unitName } from "../../plan/systemd-unit.ts";
+import { configFileName, getNodeBinary, unitConfigDirectory, unitName } from "../../plan/systemd-unit.ts";
 import type { preflightHostSchema } from "../../resources/host/inputs/units.ts";
 import { stateFiles } from "../identity/host-files.ts";
 import { listPrograms } from "./install.ts";
@@ -42,6 +42,8 @@ export interface HostFacts {
   busyPorts: string[];
   /** Whether any state file exists, so that something could be left behind. ClusterIdentity checks whether it is usable. */
   hasData: boolean;
+  /** Whether the member is installed. The data may otherwise be that of a different member. */
+  hasMember: boolean;
   runsMember: boolean;
   /** The lower bound of its clock's offset from this host's, in milliseconds. Negative if it is behind. */
   clockOffset: number;
@@ -88,6 +90,7 @@ export async function readHostFacts(host: PreflightHost, paths: readonly string[
     each(installed, `[ -e "$x" ] || echo upload`),
     each(paths, `while [ ! -e "$x" ]; do x=$(dirname "$x"); done; echo disk $(df -Pk "$x" | tail -n 1)`),
     each(member ? stateFiles.map((file) => join(member.dataDirectory, file)) : [], `[ -e "$x" ] && echo data`),
+    each(member ? [join(unitConfigDirectory(member.id), configFileName)] : [], `[ -e "$x" ] && echo installed`),
     member ? `[ -d /run/systemd/system ] && ${formatIfActive(member.id, "echo active")}` : "",
     ownSockets,
     `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep ' 0A ' | sed 's/^/tcp /'`,
@@ -124,6 +127,7 @@ export function parseHostFacts(output: string, paths: readonly string[]): Omit<H
     freeBytes: Object.fromEntries(freeBytes),
     busyPorts: [...listPorts("tcp"), ...listPorts("udp")],
     hasData: select("data").length > 0,
+    hasMember: select("installed").length > 0,
     runsMember: select("active").length > 0,
   };
 }

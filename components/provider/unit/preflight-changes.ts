@@ -80,6 +80,39 @@ export function checkQuorum({ before, current, former, keepsData }: HostChange):
   return { warnings: [warning] };
 }
 
+/** An empty directory may be the mount point of a disk that is missing. */
+export function checkEmptyMembers(change: HostChange): Findings {
+  const empty = change.current.filter((each) => each.facts?.hasData === false && stays(each, change));
+  const warnings = empty.flatMap(({ host }) =>
+    host.member === undefined || !change.keepsData
+      ? []
+      : `${describeHost(host)} has no data in ${host.member.dataDirectory}, so its member starts empty and copies the data there. ` +
+        "If a disk belongs there, mount it first",
+  );
+  // checkQuorum reports a lost majority.
+  return 2 * warnings.length < change.before.filter(({ member }) => member).length ? { warnings } : {};
+}
+
+/** Rejects new addresses that the members could not announce to their cluster. */
+export function checkAddressChanges({ current, former }: Pick<HostChange, "current" | "former">): string[] {
+  const moves = former.flatMap((old) => {
+    const next = current.find(({ host }) => host.name === old.host.name && host.member);
+    return next?.facts?.hasData === true && next.facts.hasMember ? { old, next } : [];
+  });
+  for (const { next } of moves) {
+    const owner = moves.find(({ old }) => old.host.host === next.host.host)?.old.host.name;
+    if (owner === undefined) continue;
+    return [
+      `${describeHost(next.host)} has the former address of host ${owner}, and the cluster allows each address only once. ` +
+        `Fix: first move host ${owner} to an unused address, while you list host ${next.host.name} at its former address with away: true`,
+    ];
+  }
+  const serving = moves.filter(({ old, next }) => old.facts?.runsMember && old.facts.instance === next.facts?.instance);
+  if (serving.length < 2) return [];
+  const hosts = listHosts(serving.map(({ old }) => old));
+  return [`${hosts} still serve at these addresses. Fix: change one address in each update`];
+}
+
 /** Rejects a change of the members' hosts that would leave their data behind. */
 export function checkMoves({ current, former, keepsData }: HostChange, restores: boolean): string[] {
   const withData = former.filter(({ facts }) => facts?.hasData !== false);

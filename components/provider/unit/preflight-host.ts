@@ -27,7 +27,10 @@ function isBusy({ port, udp }: PreflightHost["ports"][number], { busyPorts }: Ho
 /** @param former the hosts that leave, whose units may still have the ports */
 export function listHostProblems({ host, facts, error }: CheckedHost, former: readonly CheckedHost[]): string[] {
   if (facts === undefined) {
-    const advice = error instanceof NoResponseError ? "\nIf the host is lost, replace it in target.hosts.list." : "";
+    const advice =
+      error instanceof NoResponseError
+        ? "\nIf the host is lost, replace it in target.hosts.list. If it will return, set away: true."
+        : "";
     return [`${error?.message ?? ""}${advice}`];
   }
   const { architecture, missing, freeBytes, clockOffset, needsUpload } = facts;

@@ -18,7 +18,7 @@ function toInputs(hosts: string, more: object = {}) {
   return { cluster: "orders", hosts: hosts.split(" ").map(toHost), restores: false, ...more };
 }
 
-const running = { hasData: true, runsMember: true };
+const running = { hasData: true, hasMember: true, runsMember: true };
 
 /** By address, or by `name@address`. A host that is not among them is empty. */
 type HostStates = Record<string, (Partial<HostFacts> & { isBlocked?: true }) | "dead" | "denied">;
@@ -38,6 +38,7 @@ function createPreflight(states: HostStates) {
       needsUpload: true,
       busyPorts: [],
       hasData: false,
+      hasMember: false,
       runsMember: false,
     };
     return Promise.resolve({ ...empty, freeBytes, clockOffset: 0, ...state });
@@ -112,7 +113,7 @@ test("names `recover quorum` if most members are lost, and lets the update insta
     /^warning: 2 of 3 .*host b \(2\), host c.*recover quorum.*$/,
   );
   assert.match(await report(three, "a@1 b@2 d@4", { 1: running, 3: "dead" }), /^warning: 2 of 3/);
-  assert.equal(await report(three, three, { 1: running, 2: running }), "");
+  assert.doesNotMatch(await report(three, three, { 1: running, 2: running }), /recover quorum/);
   assert.equal(await report("a@1", three, { 1: running }), "");
 });
 
@@ -194,6 +195,20 @@ test("a member's machine may get a new address, but a copy of it may not run bes
   const otherMachine = createPreflight({ 1: "dead", 4: running });
   const failures = await otherMachine.check?.(context, toInputs("a@1", { machineIds: { a: "id-1" } }), toInputs("a@4"));
   assert.match(failures?.[0]?.reason ?? "", /^no member that stays has the cluster's data/);
+});
+
+test("members change their addresses one at a time, and to unused ones", async () => {
+  const other = { hasData: true };
+  const isMachine = (id: number) => ({ ...running, machineId: `id-${id}`, instance: String(id) });
+  const swapped = { 1: running, "b@3": isMachine(2), "c@2": isMachine(3), "b@2": other, "c@3": other };
+  assert.match(await report(three, "a@1 b@3 c@2", swapped), /^error: host b \(3\) has the former address of host c/);
+  assert.equal(await report(three, "a@1 b@2 c@4", { 1: running, 2: running, 3: other, 4: isMachine(3) }), "");
+  const both = { 1: running, 2: running, 3: running, 4: isMachine(2), 5: isMachine(3) };
+  assert.match(await report(three, "a@1 b@4 c@5", both), /^error: host b \(2\), host c \(3\) still serve/);
+});
+
+test("warns about a member whose data directory has become empty", async () => {
+  assert.match(await report(three, three, { 1: running, 2: running }), /^warning: host c \(3\) has no data in \/data/);
 });
 
 test("a host that is away is not contacted, and must have been deployed", async () => {

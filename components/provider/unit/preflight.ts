@@ -18,7 +18,9 @@ import { admitOnLeavingHost } from "./leaving-hosts.ts";
 import { findBlockedPorts } from "./peer-ports.ts";
 import { checkBackupDirectories } from "./preflight-backups.ts";
 import {
+  checkAddressChanges,
   checkDistinctMachines,
+  checkEmptyMembers,
   checkGlibc,
   checkMoves,
   checkQuorum,
@@ -87,6 +89,8 @@ export function hostPreflight(
         away.some((host) => host.name === name),
       );
       computedInputs.set(urn, { machineIds: { ...Object.fromEntries(awayIds), ...getMachineIds(current) } });
+      const addressProblems = checkAddressChanges(inspected);
+      if (addressProblems.length > 0) return addressProblems.map((reason) => ({ property: "hosts[]", reason }));
       const problems = current.flatMap((each) =>
         listHostProblems(each, former).map((text) => `${describeHost(each.host)}: ${text}`),
       );
@@ -101,7 +105,11 @@ export function hostPreflight(
         problems.push(...(await checkBackupDirectories({ before, inputs, keepsData: change.keepsData }, { log })));
       }
       if (problems.length === 0) {
-        await add(checkQuorum(change), await checkPeerPorts(change, (routes) => findBlocked(cluster, routes)));
+        await add(
+          checkQuorum(change),
+          checkEmptyMembers(change),
+          await checkPeerPorts(change, (routes) => findBlocked(cluster, routes)),
+        );
       }
       // Pulumi would print the value of a known property, which is the entire list.
       return problems.map((reason) => ({ property: "hosts[]", reason }));
@@ -146,8 +154,9 @@ function followMoves({ current, former, previous }: InspectedHosts, machineIds: 
   const findMoved = (old: PreflightHost): PreflightHost | undefined => {
     const { host, facts } = current.find((each) => each.host.name === old.name) ?? {};
     const atOldAddress = former.find((each) => each.host === old)?.facts;
+    const isOtherMember = facts?.hasMember === true && atOldAddress?.hasMember === false;
     // A copy of the disk has the same machine ID.
-    const isCopy = atOldAddress?.hasData === true && atOldAddress.instance !== facts?.instance;
+    const isCopy = atOldAddress?.hasData === true && !isOtherMember && atOldAddress.instance !== facts?.instance;
     const isSameMachine = facts?.machineId === (machineIds[old.name] ?? facts?.machineId);
     return facts?.hasData === true && isSameMachine && !isCopy ? host : undefined;
   };

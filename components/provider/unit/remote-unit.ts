@@ -124,9 +124,9 @@ interface Deletion {
   remove: () => Promise<void>;
 }
 
-/** Removes a unit unless another resource has adopted it. An unreachable host is skipped only if it has left its cluster. */
+/** Removes a unit unless another resource has adopted it. An unreachable host is skipped only if the user has given it up. */
 export async function deleteUnit(
-  target: SshTarget,
+  target: SshTarget & { away?: boolean | undefined },
   name: string,
   { cluster, listed, token, remove }: Deletion,
   { log }: Pick<Context, "log">,
@@ -135,7 +135,12 @@ export async function deleteUnit(
   try {
     remote = await inspectUnit(target, name, []);
   } catch (error) {
-    if (!(error instanceof UnreachableError) || listed.get(cluster)?.includes(target.host) !== false) throw error;
+    if (!(error instanceof UnreachableError)) throw error;
+    const hasLeft = listed.get(cluster)?.includes(target.host) === false;
+    if (!hasLeft && target.away !== true && process.env["QUORUMKIT_DELETE_UNREACHABLE"] !== "true") {
+      const advice = "To leave the unit on that host, run this again with QUORUMKIT_DELETE_UNREACHABLE=true.";
+      throw new UnreachableError(`${error.message}\n${advice}`, { cause: error });
+    }
     const risk = "If the host is not destroyed, erase it or rotate the keys, because it has the cluster's secrets";
     await log("warning", `${unitName(name)} was not removed from ${target.host}, which is unreachable. ${risk}`);
     return;
