@@ -50,6 +50,8 @@ let lastAddress = 255;
 
 export class KubernetesStack extends Stack {
   readonly #kubernetes: KubernetesClient;
+  /** The Service of a member that has left keeps its address. */
+  readonly #everDeployed: Member[] = [];
   #address: string | undefined;
 
   private constructor(kubernetes: KubernetesClient, settings: StackSettings) {
@@ -98,7 +100,7 @@ export class KubernetesStack extends Stack {
       id: `${this.clusterName}-${index + 1}`,
       url: `http://${loadBalancer(--lastAddress)}:8080`,
     });
-    this.members = Array.from({ length: members }, (_, index) => this.members[index] ?? create(index));
+    this.members = Array.from({ length: members }, (_, index) => (this.#everDeployed[index] ??= create(index)));
     return Promise.resolve({ members });
   }
 
