@@ -1,97 +1,9 @@
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import fc from "fast-check";
-import { compareKeys, intervalContains, toKeyInterval } from "../../keys.ts";
-import type {
-  Compare,
-  Entry,
-  KeySelection,
-  Operation,
-  OperationResult,
-  Store,
-  TxnResult,
-  WatchBatch,
-} from "../../store.ts";
+import type { Compare, KeySelection, Operation, Store } from "../../store.ts";
+import { KeySpace } from "../key-space.ts";
 import { currentRevision, startWatch, withStore, type OpenStore } from "./harness.ts";
-
-/** A reference model of the store: a plain map, plus the batches that a watch on all keys must deliver. */
-class Model {
-  revision: number;
-  readonly batches: WatchBatch[] = [];
-  readonly #live = new Map<string, Entry>();
-
-  constructor(revision: number) {
-    this.revision = revision;
-  }
-
-  get entries(): Entry[] {
-    return [...this.#live.values()].sort((left, right) => compareKeys(left.key, right.key));
-  }
-
-  txn(compare: Compare | null, thenOperations: readonly Operation[], elseOperations: readonly Operation[]): TxnResult {
-    const succeeded = compare === null || this.#evaluate(compare);
-    const events: WatchBatch["events"][number][] = [];
-    const results = (succeeded ? thenOperations : elseOperations).map((operation) => this.#apply(operation, events));
-    if (events.length > 0) {
-      this.revision += 1;
-      this.batches.push({ revision: this.revision, events });
-    }
-    return { succeeded, revision: this.revision, results };
-  }
-
-  #evaluate(compare: Compare): boolean {
-    if (compare.target !== "version") throw new Error("the model compares versions");
-    return (this.#live.get(compare.key)?.version ?? 0) === compare.value;
-  }
-
-  #select(selection: KeySelection): Entry[] {
-    const interval = toKeyInterval(selection);
-    return this.entries.filter(({ key }) => intervalContains(interval, key));
-  }
-
-  #apply(operation: Operation, events: WatchBatch["events"][number][]): OperationResult {
-    const modRevision = this.revision + 1;
-    switch (operation.operation) {
-      case "get":
-        return { operation: "get", entry: this.#live.get(operation.key) ?? null };
-      case "range": {
-        const all = this.#select(operation);
-        if (operation.order === "descending") all.reverse();
-        const entries = all.slice(0, operation.limit);
-        return { operation: "range", entries, more: entries.length < all.length };
-      }
-      case "put": {
-        const { key, value } = operation;
-        const previous = this.#live.get(key) ?? null;
-        const createRevision = previous?.createRevision ?? modRevision;
-        const entry: Entry = {
-          key,
-          value,
-          createRevision,
-          modRevision,
-          version: (previous?.version ?? 0) + 1,
-          lease: null,
-        };
-        this.#live.set(key, entry);
-        events.push({ type: "put", entry, previous });
-        return { operation: "put", previous };
-      }
-      case "delete":
-      case "deleteRange": {
-        const single = operation.operation === "delete";
-        const deletedEntries = single
-          ? [this.#live.get(operation.key)].filter((entry) => entry !== undefined)
-          : this.#select(operation);
-        for (const previous of deletedEntries) {
-          this.#live.delete(previous.key);
-          events.push({ type: "delete", key: previous.key, modRevision, previous });
-        }
-        if (single) return { operation: "delete", deleted: deletedEntries.length, previous: deletedEntries[0] ?? null };
-        return { operation: "deleteRange", deleted: deletedEntries.length, previous: deletedEntries };
-      }
-    }
-  }
-}
 
 const keyNames = ["a", "a/", "a/1", "a\0", "é", "\u{ffff}", "\u{10000}", "\u{10ffff}", "b"];
 const key = fc.constantFrom(...keyNames);
@@ -120,10 +32,14 @@ const operations = fc
     fc.array(read, { maxLength: 2 }),
   )
   .map(([writes, reads]) => [...reads.slice(0, 1), ...writes, ...reads.slice(1)]);
-const compare = fc.option(
-  fc
-    .tuple(key, fc.integer({ min: 0, max: 2 }))
-    .map(([name, value]): Compare => ({ key: name, target: "version", operator: "=", value })),
+const operator = fc.constantFrom("=" as const, "!=" as const, "<" as const, ">" as const);
+const counter = fc.constantFrom("version" as const, "createRevision" as const, "modRevision" as const);
+const compare: fc.Arbitrary<Compare[]> = fc.array(
+  fc.oneof(
+    fc.record({ key, operator, target: counter, value: fc.nat({ max: 2 }) }),
+    fc.record({ key, operator, target: fc.constant("value" as const), value: fc.string({ maxLength: 1 }) }),
+  ),
+  { maxLength: 2 },
 );
 const step = fc.oneof(
   {
@@ -138,27 +54,22 @@ const script = fc.array(step, { maxLength: 25 });
 async function runScript(store: Store, steps: readonly Step[]): Promise<void> {
   await store.txn({ then: [{ operation: "deleteRange", prefix: "" }] });
   const base = await currentRevision(store);
-  const model = new Model(base);
+  const model = new KeySpace(base);
   const watch = await startWatch(store, { prefix: "", previousValue: true });
   const joined = await startWatch(store, { prefix: "", previousValue: true, joined: true });
   let compacted = 0;
   try {
     for (const current of steps) {
       if (current.kind === "txn") {
-        const request = {
-          compare: current.compare === null ? [] : [current.compare],
-          then: current.then,
-          else: current.else,
-        };
-        assert.deepEqual(await store.txn(request), model.txn(current.compare, current.then, current.else));
+        const request = { compare: current.compare, then: current.then, else: current.else };
+        assert.deepEqual(await store.txn(request), model.txn(request));
       } else if (model.revision - current.back > Math.max(base, compacted)) {
         compacted = model.revision - current.back;
         await store.compact(compacted);
       }
-      const { revision, entries } = model;
-      assert.deepEqual(await store.range({ prefix: "" }), { entries, more: false, revision });
+      assert.deepEqual(await store.range({ prefix: "" }), model.range({ prefix: "" }));
     }
-    assert.equal((await store.status()).keys, model.entries.length);
+    assert.equal((await store.status()).keys, model.range({ prefix: "" }).entries.length);
     if (model.revision > base) {
       assert.deepEqual(await watch.readThrough(model.revision), model.batches, "the live watch");
       const events = (await joined.readThrough(model.revision)).flatMap((batch) => batch.events);
