@@ -187,7 +187,14 @@ export class ClaimDispatcher {
     const [state, candidates] = await Promise.all([this.#deps.maintenance.read(), this.#candidates.read(queues)]);
     const taken = new Set<string>();
     if (state === null) {
-      await Promise.all(round.map((waiter) => this.#serve(waiter, assignCandidates(waiter, candidates, taken))));
+      const serving = round.map(async (waiter) => {
+        const assigned = assignCandidates(waiter, candidates, taken);
+        const isPassedOver = assigned.length === 0 && waiter.queues.some((queue) => candidates.has(queue));
+        // The claims of the earlier requests may fail, so its queue is not known to be empty.
+        if (isPassedOver && waiter.timedOut && waiter.claimed.length === 0) this.#waiters.wake(waiter);
+        else await this.#serve(waiter, assigned);
+      });
+      await Promise.all(serving);
     } else {
       const problem = maintenanceProblem("claims", state, this.#deps.settings().maintenanceRetryAfter);
       for (const waiter of round) waiter.finish(problem);
