@@ -72,11 +72,13 @@ export class Simulation implements Disposable {
     const ended = work().finally(() => (state.hasEnded = true));
     ended.catch(() => undefined);
     // A real turn of the event loop runs all promise callbacks.
-    for (await nextRealTurn(); !state.hasEnded; await nextRealTurn()) {
+    await nextRealTurn();
+    while (!state.hasEnded) {
       const timer = this.#timers.pop();
       if (timer === undefined) throw new Error("the simulation is deadlocked");
       this.#elapsed = timer.at;
       timer.callback?.();
+      await nextRealTurn();
     }
     await ended;
   }
