@@ -85,7 +85,7 @@ export class SimulatedNodes {
       (value): Response<Value> => ({ outcome: "ok", value, interval: { from, to: data.revision } }),
       (error: unknown): Response<Value> => {
         const problem = toProblem(error);
-        if (problem.status === 500) throw error;
+        if (problem.statusCode === 500) throw error;
         if (problem.members["outcome"] === "unknown") return { outcome: "unknown" };
         return { outcome: "rejected", problem, interval: { from, to: data.revision } };
       },
