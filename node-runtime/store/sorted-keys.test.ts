@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { compareKeys, intervalContains } from "../keys.ts";
-import { SortedKeys } from "./cache.ts";
+import { compareKeys, intervalContains } from "./keys.ts";
+import { SortedKeys } from "./sorted-keys.ts";
 
 const key = fc.oneof(
   fc.constantFrom("a", "a\0", "a/", "\u{ffff}", "\u{10000}"),
