@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { BucketTable, toRateLimitKey } from "../http/access/rate-limits.ts";
-import { isSigned } from "../cluster/peer-auth/peer-authenticator.ts";
+import { isSigned, type PeerAuthenticator } from "../cluster/peer-auth/peer-authenticator.ts";
 import type { Guard } from "../http/access/guard.ts";
 import { getPrincipalLimits } from "../http/access/principal-limits.ts";
 import type { Principal } from "../http/access/keyring.ts";
@@ -11,12 +11,14 @@ import { type Quota, quotaExceeded, type Quotas } from "../http/access/quotas.ts
 import { hasSigV4 } from "../http/access/sigv4.ts";
 import { ConnectionLimiter } from "../http/connection-limiter.ts";
 import { ApiProblem } from "../http/problem.ts";
+import type { AppDeps } from "./deps.ts";
 
 /** containerd waits 30 s for a response. */
 const maxDelayMilliseconds = 20_000;
 
 export class RequestAdmission {
   readonly #guard: Guard;
+  readonly #peers: PeerAuthenticator;
   readonly #quotas: Quotas;
   readonly #now: () => number;
   readonly #open: OpenRequests;
@@ -27,13 +29,14 @@ export class RequestAdmission {
   readonly #unverified = new WeakMap<FastifyRequest, boolean>();
 
   constructor(
-    { guard, quotas, now }: { guard: Guard; quotas: Quotas; now: () => number },
+    { guard, formation, quotas, now }: Pick<AppDeps, "guard" | "formation" | "quotas" | "now">,
     open: OpenRequests,
     connections: ConnectionLimiter,
   ) {
     this.#connections = connections;
     this.#open = open;
     this.#guard = guard;
+    this.#peers = formation.authenticator;
     this.#quotas = quotas;
     this.#now = now;
   }
@@ -44,7 +47,9 @@ export class RequestAdmission {
    */
   admit(request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     this.#guard.requireAllowedHost(request);
-    const { rateLimit } = request.routeOptions.config;
+    const { rateLimit, forwarded } = request.routeOptions.config;
+    // The node that forwarded it has applied the rate limits.
+    if (forwarded === true && this.#peers.acceptForwarded(request)) return this.#admit(request, reply, true);
     if (rateLimit === "delayed") return this.#admitWithDelay(request, reply);
     return this.#admit(request, reply, rateLimit === "exempt" && this.#mayBeExempt(request, reply));
   }

@@ -136,7 +136,7 @@ export function clockCheck(offsetMilliseconds: number): HealthCheck {
   if (offsetMilliseconds === 0) return { name: "clock", status: "healthy", details };
   const seconds = (Math.abs(offsetMilliseconds) / 1000).toFixed(1);
   const direction = offsetMilliseconds > 0 ? "ahead of" : "behind";
-  const reason = `this host's clock is ${seconds} s ${direction} the other nodes' clocks: the node uses their time and leaves the expiry of claims to them. Synchronize the clock`;
+  const reason = `this host's clock is ${seconds} s ${direction} the other nodes' clocks: the node uses their time. Synchronize the clock`;
   return { name: "clock", status: "degraded", reason, details };
 }
 

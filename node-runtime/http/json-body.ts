@@ -85,9 +85,11 @@ function acceptCurlBodies(scope: FastifyInstance, parse: FastifyBodyParser<Buffe
 function createParser(scope: FastifyInstance): FastifyBodyParser<Buffer> {
   const parseSafely = scope.getDefaultJsonParser("error", "error");
   return (request, body, done) => {
+    const { keepsText = [], forwarded } = request.routeOptions.config;
+    if (forwarded === true) request.rawBody = body;
     let split: ReturnType<typeof splitJson>;
     try {
-      split = splitJson(decodeJsonText(body), request.routeOptions.config.keepsText ?? []);
+      split = splitJson(decodeJsonText(body), keepsText);
       checkDepth(split.depth);
       if (split.rest.length > maxValidatedValues) checkShape(Buffer.from(split.rest), { values: maxValidatedValues });
     } catch (error) {

@@ -61,6 +61,8 @@ declare module "fastify" {
     peers?: boolean;
     /** Whether that signature excludes the body, which is streamed and has its digest in the path. */
     unsignedBody?: boolean;
+    /** One node may pass the request to another. */
+    forwarded?: boolean;
     /** Omits the browser security headers, for high-volume responses that only programs read. */
     bare?: boolean;
     /** The option that sets the route's `bodyLimit`. Default: api.body_limit. */
@@ -82,6 +84,8 @@ declare module "fastify" {
     deletion: Readonly<Record<string, unknown>> | null;
     /** The principal's limits. Null if no credential was required. */
     holderLimits: PrincipalLimits | null;
+    /** The bytes of a JSON body, if the route is `forwarded`. */
+    rawBody?: Buffer;
     /** Undefined if tracing is off or the route is not traced. */
     span?: Span | undefined;
   }

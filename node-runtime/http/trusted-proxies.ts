@@ -159,7 +159,7 @@ export function registerTrustedProxies(app: FastifyInstance, proxies: TrustedPro
       return;
     }
     const pinAddress = (): void => {
-      Object.defineProperty(request, "ip", { value: request.ip });
+      Object.defineProperty(request, "ip", { value: request.ip, configurable: true });
       done();
     };
     const verifying = proxies.verify(request.raw);

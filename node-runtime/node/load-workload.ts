@@ -67,6 +67,8 @@ function createContext(
   const { data } = getWorkload(config.current.system);
   const fenced = hasReplicatedData(data) ? regions : undefined;
   const prefixes = data.keyspaces.map(({ prefix }) => prefix);
+  const isPassive = (): boolean =>
+    readOnly.isEnabled || (fenced !== undefined && fenced.region.roleTracker.primaryRevision() === undefined);
   return {
     nodeId: core.nodeId,
     metrics: core.metrics,
@@ -87,6 +89,7 @@ function createContext(
       members: () => cluster?.current?.nodes().flatMap((each) => (each.member === null ? [] : [each.nodeId])) ?? [],
       nodes: () => describeNodes(config.current, getJoinedCluster(services())?.nodes() ?? []),
     },
+    leaderId: () => getJoinedCluster(services())?.raftStatus().leader ?? null,
     otherRegions: (signal) => regions?.downloads(signal) ?? [],
     restorePoints: () => services().backups.restorePoints(),
     isRestored: () => isRestored(store),
@@ -94,13 +97,12 @@ function createContext(
     permits: (request, permission) => guard.permits(request, "data", permission),
     startup: { signal: core.stop, report: state.starting.bind(state) },
     now: () => now() - clockOffset(),
-    outOfStep: () =>
-      clockOffset() !== 0 ||
-      readOnly.isEnabled ||
-      (fenced !== undefined && fenced.region.roleTracker.primaryRevision() === undefined),
+    isPassive,
+    outOfStep: () => clockOffset() !== 0 || isPassive(),
     onConfig: (listener) => config.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
+      signForwarding: (request) => signer.signForwarding(request),
       tls: () => readPeerTls(config.current),
     },
     p2p: () => services().p2p,

@@ -7,6 +7,8 @@ export interface GrowthRestrictions {
   readonly keys: readonly string[];
   /** No value may grow under these prefixes, which must also be in `keys`. */
   readonly values: readonly string[];
+  /** A key under these prefixes updates a record under `keys`, so it may be created, but not fill etcd's reserve. */
+  readonly updates?: readonly string[];
 }
 
 export function addsData(

@@ -14,6 +14,14 @@ export class SortedKeys {
     for (let from = 0; from < sorted.length; from += step) this.#blocks.push(sorted.slice(from, from + step));
   }
 
+  get first(): string | undefined {
+    return this.#blocks[0]?.[0];
+  }
+
+  get last(): string | undefined {
+    return this.#blocks.at(-1)?.at(-1);
+  }
+
   /** The key must not be present yet. */
   add(key: string): void {
     const index = Math.max(0, this.#findBlock(key));
@@ -26,14 +34,16 @@ export class SortedKeys {
     if (block.length > maximumBlock) this.#blocks.splice(index + 1, 0, block.splice(maximumBlock / 2));
   }
 
-  delete(key: string): void {
+  /** @returns whether the key was present */
+  delete(key: string): boolean {
     const index = this.#findBlock(key);
     const block = this.#blocks[index];
-    if (block === undefined) return;
+    if (block === undefined) return false;
     const position = lowerBound(block, key);
-    if (block[position] !== key) return;
+    if (block[position] !== key) return false;
     block.splice(position, 1);
     if (block.length === 0) this.#blocks.splice(index, 1);
+    return true;
   }
 
   *ascending({ start, end }: KeyInterval): Generator<string, void> {

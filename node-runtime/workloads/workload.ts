@@ -7,7 +7,7 @@ import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
 import type { DeletionPause } from "../cluster/deletion-pause.ts";
 import type { PeerTls } from "../cluster/peer-auth/peer-tls.ts";
-import type { RequestParts } from "../cluster/peer-auth/signer.ts";
+import type { ForwardedRequest, RequestParts } from "../cluster/peer-auth/signer.ts";
 import type { Quotas } from "../http/access/quotas.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { P2pView } from "../p2p/view.ts";
@@ -20,6 +20,8 @@ import type { Store } from "../store/store.ts";
 export interface PeerTransport {
   /** Returns a single-use `authorization` value, signed with the join token, for a request to another node. */
   authorize: (request: RequestParts) => Promise<string>;
+  /** Returns the value of the header that lets another node treat a client's request as if it had received it itself. */
+  signForwarding: (request: ForwardedRequest) => string;
   /** Returns the TLS material for connections to other nodes. It is reread when the certificates change. */
   tls: () => Promise<PeerTls>;
 }
@@ -104,6 +106,8 @@ export interface WorkloadContext {
   rawStore: Store;
   /** Whether this node leads its cluster, the IDs of the members, and all nodes. The lists are empty until it has joined. */
   cluster: { isLeader: () => boolean; members: () => readonly string[]; nodes: () => readonly ClusterNode[] };
+  /** Null if no leader is known. The leader of an external etcd is not a node. */
+  leaderId: () => string | null;
   /** One for each other region in mode `standby`. */
   otherRegions: (signal: AbortSignal) => readonly RegionDownload[];
   /** For garbage collection, which must keep the data that a restore needs. */
@@ -130,7 +134,9 @@ export interface WorkloadContext {
   quotas: Quotas;
   /** The cluster's time, in milliseconds since the epoch. */
   now: () => number;
-  /** Whether time-driven work must pause: this host's clock is skewed, its region is a standby, or the cluster is read-only. */
+  /** Whether the cluster rejects the clients' writes, because its region is a standby or it is read-only. */
+  isPassive: () => boolean;
+  /** Whether the cluster is passive, or this host's clock is skewed, so that time-driven work is better left to others. */
   outOfStep: () => boolean;
   /** The Raft term, which changes with each election. */
   term: () => number;
@@ -192,6 +198,8 @@ export interface Workload {
   beforeReplication?(batch: ReplicationBatch): Promise<AfterReplication>;
   /** Key prefixes under which a full store rejects new keys, but still accepts updates. */
   readonly quotaPrefixes?: readonly string[];
+  /** Key prefixes under which a new key counts as such an update. */
+  readonly updatePrefixes?: readonly string[];
   /** Self-healing restarts an engine that runs but does not respond. */
   readonly engines?: readonly SupervisedEngine[];
   /** The workload's part of `/api/v1/health/detailed`. */

@@ -68,6 +68,7 @@ export async function startModelNode(
     let url = "";
     const client = new BackendClient({
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
+      signForwarding: (request) => signer.signForwarding(request),
       tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
     });
     const changes = new ModelRecords({ store, log, now: Date.now });

@@ -13,10 +13,11 @@ import type {
   RouteOptions,
 } from "fastify";
 import { BucketTable, toRateLimitKey, tooManyRequests } from "../../http/access/rate-limits.ts";
-import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
+import { ApiProblem, type ProblemCode, retryLater } from "../../http/problem.ts";
 import type { PeerSigner, VerifiedPeer } from "./signer.ts";
 
 export const responseSignatureHeader = "x-quorumkit-signature";
+export const forwardingHeader = "x-quorumkit-forwarded";
 
 /** Rate limit for detailed rejections per address. A waiting node retries every two seconds. */
 const rejectionRateLimit = { perSecond: 2, burst: 20 };
@@ -63,6 +64,20 @@ export class PeerAuthenticator {
     const peer = this.#peers.get(request);
     if (peer === undefined) throw new Error("the route does not have the peer authentication hooks");
     return peer;
+  }
+
+  /**
+   * Gives a request that another node has forwarded the address of its client.
+   * @returns whether it is such a request
+   * @throws ApiProblem `not-ready`, after which that node serves the request itself
+   */
+  acceptForwarded(request: FastifyRequest): boolean {
+    const signature = request.headers[forwardingHeader];
+    if (typeof signature !== "string") return false;
+    const ip = this.#signer?.verifyForwarding(signature, request);
+    if (ip === undefined) throw retryLater("not-ready", `the header ${forwardingHeader} is not valid, or has expired`);
+    Object.defineProperty(request, "ip", { value: ip });
+    return true;
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Signs and verifies messages between nodes, using JWTs (HS256) keyed with the join token. */
-import { createHash, createSecretKey, type KeyObject, randomUUID } from "node:crypto";
+import { createHash, createHmac, createSecretKey, type KeyObject, randomUUID, timingSafeEqual } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   computeDigest,
@@ -69,6 +69,15 @@ export interface RequestParts {
   path: string;
   /** The body's digest (see {@link computeDigest}). */
   bodyDigest: string;
+}
+
+/** A client's request that one node passes to another. */
+export interface ForwardedRequest {
+  method: string;
+  /** Includes the query string. */
+  originalUrl: string;
+  /** The client's address. */
+  ip: string;
 }
 
 export interface VerifiedPeer {
@@ -178,6 +187,25 @@ export class PeerSigner {
     return { nodeId: claims.iss, requestId: claims.jti, key };
   }
 
+  /**
+   * Attests the client's address. The request still needs the client's own credential, so the signature may be reusable, which
+   * makes it cheap enough for every request.
+   */
+  signForwarding(request: ForwardedRequest): string {
+    const [key] = this.#keys;
+    const time = String(Math.round(this.#now()));
+    return `${time} ${key === undefined ? "" : computeForwardingCode(key, time, request)} ${request.ip}`;
+  }
+
+  /** @returns the client's address, or undefined unless a node of this cluster has just forwarded this request */
+  verifyForwarding(signature: string, { method, originalUrl }: Omit<ForwardedRequest, "ip">): string | undefined {
+    const [, time = "", code = "", ip = ""] = /^(\d+) ([\w-]{43}) (.+)$/.exec(signature) ?? [];
+    if (Math.abs(Number(time) - this.#now()) > 2 * clockLeewayMilliseconds || code === "") return undefined;
+    const matches = (key: KeyObject): boolean =>
+      timingSafeEqual(Buffer.from(code), Buffer.from(computeForwardingCode(key, time, { method, originalUrl, ip })));
+    return this.#keys.some(matches) ? ip : undefined;
+  }
+
   /** @param key the request's key, because the caller may have no other */
   signResponse(requestId: string, status: number, body: string | Uint8Array, key?: KeyObject): Promise<string> {
     return this.#sign(requestId, { status, body: computeDigest(body) }, key);
@@ -233,6 +261,10 @@ export class PeerSigner {
       { members: { clock_difference_milliseconds: Math.round(ahead) } },
     );
   }
+}
+
+function computeForwardingCode(key: KeyObject, time: string, { method, originalUrl, ip }: ForwardedRequest): string {
+  return createHmac("sha256", key).update(`forwarded ${time} ${method} ${originalUrl} ${ip}`).digest("base64url");
 }
 
 function toSecretKeys(tokens: readonly string[]): KeyObject[] {

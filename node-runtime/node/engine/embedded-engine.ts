@@ -25,7 +25,7 @@ export async function openEmbeddedEngine({ config: live, log, now, slot }: NodeC
     pragmas: getPragmas(config),
     historyLimit: config.consensus.maxLogSize,
     maximumBytes: parseSize(config.storage.maxSize),
-    additions: getGrowthRestrictions(slot.workload.quotaPrefixes),
+    additions: getGrowthRestrictions(slot.workload),
     onHealthChange: logStoreHealth(log),
   });
   if (!store.canShrink) {

@@ -73,7 +73,7 @@ async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine
   const store = await retryTransient(node, () =>
     openEtcdStore({
       ...stores,
-      additions: getGrowthRestrictions(deps.slot.workload.quotaPrefixes),
+      additions: getGrowthRestrictions(deps.slot.workload),
       cacheBytes: parseSize(config.consensus.cacheSize),
       maximumBatch: config.consensus.maxBatchSize,
       requestTimeoutMilliseconds: parseDuration(config.consensus.requestTimeout),

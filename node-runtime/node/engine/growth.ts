@@ -1,7 +1,7 @@
 import { keyspacePrefix } from "../../api/key-value/keyspace.ts";
 import type { GrowthRestrictions } from "../../store/growth.ts";
+import type { Workload } from "../../workloads/workload.ts";
 
-/** @param quotaPrefixes see `Workload.quotaPrefixes` */
-export function getGrowthRestrictions(quotaPrefixes: readonly string[] = []): GrowthRestrictions {
-  return { keys: [keyspacePrefix, ...quotaPrefixes], values: [keyspacePrefix] };
+export function getGrowthRestrictions({ quotaPrefixes = [], updatePrefixes = [] }: Workload): GrowthRestrictions {
+  return { keys: [keyspacePrefix, ...quotaPrefixes], values: [keyspacePrefix], updates: updatePrefixes };
 }

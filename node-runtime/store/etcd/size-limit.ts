@@ -17,7 +17,7 @@ const commitMilliseconds = 100;
 /** Values that may grow in a full store, such as records that get results, may use only a part of the reserve. */
 const updateShare = 0.88;
 /** Enough for a change of status. */
-const negligibleGrowthBytes = 256;
+const negligibleGrowthBytes = 640;
 
 /** See `StoreStatus.capacityShare`. */
 export function getCapacityShare({ sizeInUseBytes, quotaBytes }: MemberView): number | undefined {
@@ -55,8 +55,9 @@ export class SizeLimit {
   /** @throws StoreFullError, and the errors of `commit` */
   async submit(request: TxnRequest, bytes: number): Promise<TxnResult> {
     const { additions, monitor, commit, requestTimeoutMilliseconds } = this.#options;
+    const prefixes = [...additions.keys, ...(additions.updates ?? [])];
     const isRestricted = (operation: Operation): operation is PutOperation =>
-      operation.operation === "put" && additions.keys.some((prefix) => operation.key.startsWith(prefix));
+      operation.operation === "put" && prefixes.some((prefix) => operation.key.startsWith(prefix));
     const puts = [...(request.then ?? []), ...(request.else ?? [])].filter(isRestricted);
     if (puts.length === 0 || request.ignoresSizeLimit === true) return commit(request, bytes);
     const deadline = performance.now() + requestTimeoutMilliseconds;

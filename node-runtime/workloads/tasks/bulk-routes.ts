@@ -2,22 +2,21 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { buildJsonArray, buildJsonObject, type JsonText, splitJson, splitJsonArray } from "../../common/json-text.ts";
+import { buildJsonArray, buildJsonObject, type JsonText } from "../../common/json-text.ts";
 import { createClientSignal } from "../../http/deadlines.ts";
-import { invalidFields, maxErrors, toProblem } from "../../http/error-handlers.ts";
-import { checkShape } from "../../http/json-body.ts";
+import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
 import { changeAll } from "./bulk-changes.ts";
 import type { TaskComponents } from "./index.ts";
+import { maxBatch, parseList } from "./json-list.ts";
 import { getActor, json, listedTask, pageQuery, time, typeName } from "./route-common.ts";
-import { parseDeadline, parseSubmission, type SubmissionBody, submissionBody } from "./submission.ts";
+import { parseDeadline, parseSubmission, submissionBody } from "./submission.ts";
 import { type Task, taskBody } from "./task.ts";
 import { compileFilter, taskFilter } from "./task-filter.ts";
 import { retry, type Submission } from "./transitions.ts";
 
-const maxBatch = 1_000;
 const maxRetries = 10_000;
 
 const retryBody = taskFilter.extend({
@@ -98,13 +97,9 @@ function parseBatch(
       "invalid-request",
       "a batch cannot use the Idempotency-Key header; set idempotency_key in each task",
     );
-  const elements = text?.startsWith("[") === true ? splitJsonArray(text) : [];
-  if (elements.length === 0 || elements.length > maxBatch)
-    throw invalidFields([{ in: "body", field: "tasks", message: `must be an array of 1 to ${maxBatch} tasks` }]);
   const keys = new Set<string>();
   const at = now();
-  return elements.map((element, index) => {
-    const body = parseElement(element, index);
+  return parseList("tasks", text, submissionBody, "payload").map((body, index) => {
     resolveRequestedTypes(request, [body.type]);
     try {
       const key = `${body.type} ${body.idempotency_key ?? ""}`;
@@ -119,33 +114,13 @@ function parseBatch(
   });
 }
 
-function parseElement(element: JsonText, index: number): SubmissionBody {
-  const { rest, texts } = element.startsWith("{") ? splitJson(element, ["payload"]) : { rest: "null", texts: {} };
-  if (rest.length > 5_000) checkShape(Buffer.from(rest), { values: 1_000 });
-  const value = JSON.parse(rest) as Partial<SubmissionBody> | null;
-  // zod would drop this key without an error.
-  if (Object.hasOwn(value?.labels ?? {}, "__proto__"))
-    throw invalidFields([{ in: "body", field: `tasks[${index}].labels`, message: "must not contain __proto__" }]);
-  const parsed = submissionBody.safeParse(value && { ...value, ...texts });
-  if (parsed.success) return parsed.data;
-  throw invalidFields(
-    parsed.error.issues.slice(0, maxErrors).map(({ path, message }) => {
-      return {
-        in: "body",
-        field: [`tasks[${index}]`, ...path].join(".").slice(0, 200),
-        message: message.slice(0, 300),
-      };
-    }),
-  );
-}
-
 async function retryAll(
   request: FastifyRequest,
   body: z.output<typeof retryBody>,
   deps: TaskComponents,
   signal: AbortSignal,
 ): Promise<z.output<typeof retryResponse>> {
-  const { service, submitter, ledgers, now } = deps;
+  const { service, submitter, now } = deps;
   const { status, type, limit } = body;
   const deadline = body.deadline === undefined ? undefined : parseDeadline(body.deadline, now());
   // The cursor starts with the time of the first request.
@@ -157,11 +132,10 @@ async function retryAll(
   const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
   const actor = getActor(request);
   const retryOne = async (listed: Task): Promise<void> => {
-    await ledgers.refresh();
-    await service.change(listed.id, (located) => {
+    await service.change(listed.id, (located, queue) => {
       if (located.task.finishedAt !== listed.finishedAt) throw new ApiProblem("conflict", "the task has changed");
       const transition = retry(located, deadline, now());
-      submitter.assertCapacity(1);
+      submitter.assertCapacity(queue, 1);
       return [transition, actor];
     });
     retried += 1;

@@ -6,9 +6,9 @@ import { openTestStore } from "../../store/testing/test-store.ts";
 import { jsonNull, toJsonText, type JsonText } from "../../common/json-text.ts";
 import { provideClientSignal } from "../../http/deadlines.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { LocatedTask } from "./layout.ts";
+import type { TaskState } from "./task.ts";
 import type { TasksWorkload } from "./index.ts";
-import { createNode, recount } from "./testing/nodes.ts";
+import { createNode, recount, sumLedgers } from "./testing/nodes.ts";
 
 async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: JsonText } = {}) {
   return (await tasks.service.submit({ type: "build", ...body }, "test")).located;
@@ -28,7 +28,7 @@ describe("claims", () => {
     await Promise.all(
       Array.from({ length: 500 }, (_, n) => submit(first, { payload: toJsonText(n), priority: n % 10 })),
     );
-    const won: LocatedTask[] = [];
+    const won: TaskState[] = [];
     await Promise.all(
       Array.from({ length: 50 }, async (_, n) => {
         const tasks = nodes[n % nodes.length];
@@ -47,7 +47,7 @@ describe("claims", () => {
     assert.equal(won.length, 500);
     assert.equal(new Set(won.map(({ task }) => task.id)).size, 500);
     assert.equal((await recount(store)).running, 500);
-    assert.equal((await first.ledgers.sum()).counts.running, 500);
+    assert.equal((await sumLedgers(first)).counts.running, 500);
     for (const { task, claim } of won) {
       assert.equal((await first.service.complete(task.id, claim?.token ?? 0, jsonNull)).task.status, "completed");
     }
@@ -73,7 +73,7 @@ describe("claims", () => {
     await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: toJsonText(n) })));
     const claimed = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 140, wait: 0 });
     assert.equal(claimed.length, 140);
-    assert.equal((await tasks.ledgers.sum()).counts.pending, 10);
+    assert.equal((await sumLedgers(tasks)).counts.pending, 10);
   });
 
   it("wait for tasks that another node queues, and get one each", async (test) => {
@@ -150,7 +150,7 @@ describe("claims", () => {
     await tasks.stop();
     const { status, attempts } = (await tasks.reader.get(task.id)).task;
     assert.deepEqual([claimed.length, status, attempts], [0, "pending", 0]);
-    assert.equal((await tasks.ledgers.sum()).totals.release, 1);
+    assert.equal((await sumLedgers(tasks)).totals.release, 1);
   });
 
   it("fence a worker that lost its claim", async (test) => {

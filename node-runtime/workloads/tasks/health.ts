@@ -2,13 +2,14 @@
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { TaskComponents } from "./index.ts";
 import type { TaskContext } from "./context.ts";
-import { dueEnd, duePrefix, type LocatedTask } from "./layout.ts";
-import { keptRecords } from "./ledger.ts";
+import { claimPrefix } from "./layout.ts";
+import { keptRecords, readLedgers } from "./ledger.ts";
+import { decodeClaim } from "./task-codec.ts";
 import { claimBody, formatTime, taskStatuses } from "./task.ts";
 
 /** Returns how long the oldest pending task has waited, or null if there is none. */
 export async function getPendingSeconds({ reader, now }: TaskContext, type?: string): Promise<number | null> {
-  const oldest = await reader.oldestPending(type);
+  const oldest = await (type === undefined ? reader.oldestPending() : reader.oldestPendingOfType(type));
   return oldest === null ? null : Math.max(0, now() - oldest.task.queuedAt) / 1000;
 }
 
@@ -17,11 +18,11 @@ export async function getPendingSeconds({ reader, now }: TaskContext, type?: str
  * @param types empty means all types
  */
 export async function statsBody(deps: TaskContext, types: readonly string[] = []): Promise<Record<string, unknown>> {
-  const [{ counts: all, totals, log }, ...ages] = await Promise.all([
-    deps.ledgers.sum(),
+  const [{ sum }, ...ages] = await Promise.all([
+    readLedgers(deps.store),
     ...(types.length === 0 ? [undefined] : types).map((type) => getPendingSeconds(deps, type)),
   ]);
-  const counts = { ...all };
+  const counts = { ...sum.counts };
   if (types.length > 0) {
     const current = await deps.counts.current();
     for (const status of taskStatuses)
@@ -32,13 +33,13 @@ export async function statsBody(deps: TaskContext, types: readonly string[] = []
   return {
     counts,
     total: Object.values(counts).reduce((sum, count) => sum + count, 0),
-    totals,
+    totals: sum.totals,
     queue: {
       depth: counts.pending + counts.scheduled,
       limit: maxQueued,
       oldest_pending_seconds: known.length === 0 ? null : Math.max(...known),
     },
-    operations_log: { entries: keptRecords(log), limit: retention.maxOperations },
+    operations_log: { entries: keptRecords(sum.log), limit: retention.maxOperations },
   };
 }
 
@@ -48,7 +49,8 @@ const queueWarningRatio = 0.9;
 /** A task that stays unclaimed this long deserves attention. */
 const pendingWarningMilliseconds = 3_600_000;
 
-const maxTypesChecked = 100;
+/** The claims of the oldest tasks are checked. */
+const maxClaimsChecked = 1_000;
 
 /** Sweep intervals after which an expired claim that the sweep has not ended counts as overdue. */
 const overdueSweepIntervals = 5;
@@ -62,8 +64,8 @@ export async function checkTasks(deps: TaskComponents): Promise<HealthCheck[]> {
   return [queue, age, claims, checkSweep(deps), ...deps.retentionPause.health()];
 }
 
-async function checkQueue({ ledgers, settings }: TaskComponents): Promise<HealthCheck> {
-  const { counts } = await ledgers.sum();
+async function checkQueue({ store, settings }: TaskComponents): Promise<HealthCheck> {
+  const { counts } = (await readLedgers(store)).sum;
   const depth = counts.pending + counts.scheduled;
   const limit = settings().maxQueued;
   const details = { depth, limit, ...counts };
@@ -76,18 +78,10 @@ async function checkQueue({ ledgers, settings }: TaskComponents): Promise<Health
   return { name: "task_queue", status: "degraded", reason, details };
 }
 
-/** Ignores paused types and dead-letter queues. If it must look past them, it checks a limited number of types. */
-async function findOldestClaimable({ reader, policies, counts }: TaskComponents): Promise<LocatedTask | null> {
-  const [oldest, held] = await Promise.all([reader.oldestPending(), policies.held()]);
-  if (oldest === null || !held.has(oldest.task.type)) return oldest;
-  if (!counts.isComplete) return null;
-  const types = [...(await counts.current())].filter(([type, { pending }]) => pending > 0 && !held.has(type));
-  const found = await Promise.all(types.slice(0, maxTypesChecked).map(([type]) => reader.oldestPending(type)));
-  return found.filter((located) => located !== null).sort((a, b) => a.task.queuedAt - b.task.queuedAt)[0] ?? null;
-}
-
+/** Ignores paused types and dead-letter queues. */
 async function checkAge(deps: TaskComponents): Promise<HealthCheck> {
-  const oldest = await findOldestClaimable(deps);
+  const held = await deps.policies.held();
+  const oldest = await deps.reader.oldestPending((type) => !held.has(type));
   const age = oldest === null ? 0 : Math.max(0, deps.now() - oldest.task.queuedAt);
   const details = { oldest_pending_seconds: oldest === null ? null : age / 1000 };
   if (oldest === null || age < pendingWarningMilliseconds) return { name: "task_age", status: "healthy", details };
@@ -97,15 +91,11 @@ async function checkAge(deps: TaskComponents): Promise<HealthCheck> {
 
 async function checkClaims({ store, settings, now }: TaskComponents): Promise<HealthCheck> {
   const overdueBefore = now() - overdueSweepIntervals * settings().sweepInterval;
-  const { entries } = await store.range({
-    start: duePrefix("expiry"),
-    end: dueEnd("expiry", overdueBefore),
-    limit: maxOperationsShown,
-    keysOnly: true,
-  });
-  const details = { expired_claims: entries.length };
-  if (entries.length === 0) return { name: "task_claims", status: "healthy", details };
-  const reason = `${entries.length} claims have expired, and the sweep has not released them`;
+  const { entries } = await store.range({ prefix: claimPrefix, limit: maxClaimsChecked });
+  const { length } = entries.filter((entry) => decodeClaim(entry).expiresAt <= overdueBefore);
+  const details = { expired_claims: length };
+  if (length === 0) return { name: "task_claims", status: "healthy", details };
+  const reason = `${length} claims have expired, and the sweep has not released them`;
   return { name: "task_claims", status: "degraded", reason, details };
 }
 
@@ -119,7 +109,7 @@ function checkSweep({ sweeper, scheduler }: TaskComponents): HealthCheck {
 
 /** Returns the running tasks and this node's in-progress work. */
 export async function describeActivity(deps: TaskComponents): Promise<Record<string, unknown>> {
-  const { reader, maintenance, committer, dispatcher, sweeper, now } = deps;
+  const { reader, maintenance, engine, ownership, dispatcher, sweeper, now } = deps;
   const [stats, state, running] = await Promise.all([
     statsBody(deps),
     maintenance.read(),
@@ -138,7 +128,8 @@ export async function describeActivity(deps: TaskComponents): Promise<Record<str
     more_operations: running.nextCursor !== null,
     maintenance: { enabled: state !== null, since: formatTime(state?.since ?? null), reason: state?.reason ?? null },
     claims_waiting: dispatcher.waiting,
-    commits_waiting: committer.waiting,
+    owner: ownership.remote?.nodeId ?? deps.nodeId,
+    commits_waiting: engine.waiting,
     last_sweep: formatTime(sweeper.status().lastSweep),
   };
 }

@@ -7,14 +7,13 @@ import { identifierPattern, createIdGenerator } from "./task.ts";
 import {
   dueEnd,
   dueKey,
+  getClaimOrder,
   getTaskIdFromKey,
-  indexEntries,
-  queueKey,
-  queueOrder,
-  stateChanges,
   parseDueKeyTime,
-  typeQueueKey,
+  parseQueueKey,
+  typeQueuePrefix,
 } from "./layout.ts";
+import { getKeyChanges } from "./task-codec.ts";
 import { claim, submit, type Submission } from "./transitions.ts";
 
 const submission: Submission = {
@@ -46,9 +45,10 @@ describe("keys", () => {
     fc.assert(
       fc.property(entry, entry, (a, b) => {
         const wanted = Math.sign(b.priority - a.priority || compareKeys(a.id, b.id));
-        assert.equal(Math.sign(compareKeys(queueKey(a.priority, a.id), queueKey(b.priority, b.id))), wanted);
-        assert.equal(queueOrder(queueKey(a.priority, a.id)), queueOrder(typeQueueKey("t", a.priority, a.id)));
-        assert.equal(getTaskIdFromKey(queueKey(a.priority, a.id)), a.id);
+        const key = typeQueuePrefix("t") + getClaimOrder(a);
+        assert.equal(Math.sign(compareKeys(getClaimOrder(a), getClaimOrder(b))), wanted);
+        assert.deepEqual(parseQueueKey(key), { type: "t", order: getClaimOrder(a) });
+        assert.equal(getTaskIdFromKey(key), a.id);
       }),
     );
   });
@@ -67,17 +67,7 @@ describe("keys", () => {
 
 describe("the layout of a task", () => {
   const { after: pending } = submit("0197a000-0000-7000-8000-000000000000", submission, 1_000);
-  const running = claim(pending, "worker-1", 500, 2_000)?.after;
-
-  it("has one index for each status", () => {
-    const kinds = [...indexEntries(pending).keys()].map((key) => key.split("/").slice(1, 3).join("/"));
-    assert.match(kinds.shift() ?? "", /^idempotency\/[0-9a-f]{64}$/);
-    assert.deepEqual(kinds, ["queue/all", "queue/type", "due/deadline"]);
-    assert.ok(running);
-    assert.deepEqual([...indexEntries(running).keys()].slice(1), [
-      "tasks/due/expiry/0000000000002500/0197a000-0000-7000-8000-000000000000",
-    ]);
-  });
+  const running = claim(pending, { workerId: "worker-1", defaultLease: 500, revision: 1 }, 2_000)?.after;
 
   it("leaves no keys behind when it is removed", () => {
     assert.ok(running);
@@ -87,7 +77,7 @@ describe("the layout of a task", () => {
       [pending, running],
       [running, null],
     ] as const) {
-      for (const { operation, key } of stateChanges(before, next)) {
+      for (const { operation, key } of getKeyChanges(before, next)) {
         if (operation === "put") keys.add(key);
         else assert.ok(keys.delete(key), key);
       }

@@ -1,32 +1,29 @@
-/** Storage layout of a task and its claim: their values, and the index keys for each status. Pure. */
-import { createHash } from "node:crypto";
-import { jsonNull, buildJsonObject, splitJson } from "../../common/json-text.ts";
-import type { Entry, Operation } from "../../store/store.ts";
-import {
-  type Claim,
-  errorJson,
-  type FinalStatus,
-  identifierLength,
-  type Task,
-  type TaskError,
-  type TaskState,
-} from "./task.ts";
+/** The keys of the workload, and the index keys for each status of a task. Pure. */
+import { hash } from "node:crypto";
+import type { Entry } from "../../store/store.ts";
+import { type FinalStatus, identifierLength, isFinal, type Task } from "./task.ts";
 
-// The keys of the workload, all under `tasks/`. Each status has one index, in the order in which it is worked through:
+// All keys are under `tasks/`. Each status has one index, in the order in which it is worked through:
 //
 // | key | value |
 // |---|---|
-// | `task/<id>` | the task |
-// | `claim/<id>` | the claim of a running task; its fencing token is the revision that first created the key |
-// | `queue/all/<rank>/<id>`, `queue/type/<type>/<rank>/<id>` | type; pending tasks, highest priority first, then oldest |
-// | `due/<kind>/<time>/<id>` | type; what happens to a task at a time |
+// | `task/<id>` | the task as it was submitted, with its payload |
+// | `state/<id>` | what has changed since, unless it has only been claimed |
+// | `claim/<id>` | the claim of a running task |
+// | `queue/type/<type>/<rank>/<id>` | type; pending tasks, highest priority first, then oldest |
+// | `due/<kind>/<time>/<id>` | type, and for a finished task the digest of its idempotency key; what happens at a time |
 // | `idempotency/<digest>` | id of the task that was submitted under this name |
+// | `owner` | the node that committed last; its revision is the fence |
 // | `ledger/<node>` | counts, totals and log position of what this node has done |
 // | `log/<node>/<base>-<index>` | records of one transaction of the operations log |
-// | `maintenance` | who turned it on and when; absent: off |
+// | `maintenance` | who turned it on and when |
 // | `policy/<type>` | the settings of a type |
-// | `gate/<type>` | the rate limit window of a type; each claim of a type that has a limit writes it |
+// | `gate/<type>` | the rate limit window of a type |
 // | `schedule/<type>/<name>` | a cron schedule and the slots that it has fired |
+//
+// Format 2 had no `state/`, and also indexed tasks under `queue/all/` and `due/expiry/`. A task is converted when it changes.
+
+export const formatVersion = 3;
 
 const root = "tasks/";
 
@@ -37,15 +34,18 @@ export type DueKind = "expiry" | "retry" | "deadline" | FinalStatus;
 
 export const taskPrefix = `${root}task/`;
 export const claimPrefix = `${root}claim/`;
-export const queuePrefix = `${root}queue/all/`;
+export const statePrefix = `${root}state/`;
+export const queuePrefix = `${root}queue/type/`;
+export const ownerKey = `${root}owner`;
+const idempotencyPrefix = `${root}idempotency/`;
 export const ledgerPrefix = `${root}ledger/`;
 export const maintenanceKey = `${root}maintenance`;
 export const policyPrefix = `${root}policy/`;
 export const gatePrefix = `${root}gate/`;
 export const schedulePrefix = `${root}schedule/`;
 
-/** Contains one index key of every task, the ledgers and the policies, but no payloads. */
-export const indexInterval = { start: `${root}due/`, end: getPrefixEnd(queuePrefix) };
+/** Contains one index key of every task, and the ledgers, but no payloads. */
+export const indexInterval = { start: claimPrefix, end: getPrefixEnd(queuePrefix) };
 
 /** Returns the exclusive upper bound of a prefix that ends with a slash. */
 export function getPrefixEnd(prefix: string): string {
@@ -60,21 +60,28 @@ export function claimKey(id: string): string {
   return claimPrefix + id;
 }
 
-export function queueKey(priority: number, id: string): string {
-  return `${queuePrefix}${formatRank(priority)}/${id}`;
+export function stateKey(id: string): string {
+  return statePrefix + id;
+}
+
+/** Returns `<rank>/<id>`, which sorts pending tasks in claim order. */
+export function getClaimOrder({ priority, id }: Pick<Task, "priority" | "id">): string {
+  // The config allows priorities from -1000 to 1000.
+  return `${String(1000 - priority).padStart(rankDigits, "0")}/${id}`;
 }
 
 export function typeQueuePrefix(type: string): string {
-  return `${root}queue/type/${type}/`;
+  return `${queuePrefix}${type}/`;
 }
 
-export function typeQueueKey(type: string, priority: number, id: string): string {
-  return `${typeQueuePrefix(type)}${formatRank(priority)}/${id}`;
+export function parseQueueKey(key: string): { type: string; order: string } {
+  const start = key.length - identifierLength - 1 - rankDigits;
+  return { type: key.slice(queuePrefix.length, start - 1), order: key.slice(start) };
 }
 
-/** Returns the suffix that orders a queue key across all queues. */
-export function queueOrder(key: string): string {
-  return key.slice(-identifierLength - 1 - rankDigits);
+/** The index of all pending tasks in format 2. */
+export function outdatedQueueKey(task: Task): string {
+  return `${root}queue/all/${getClaimOrder(task)}`;
 }
 
 export function duePrefix(kind: DueKind): string {
@@ -100,7 +107,7 @@ export function getTaskIdFromKey(key: string): string {
 }
 
 export function idempotencyKey(name: string): string {
-  return `${root}idempotency/${createHash("sha256").update(name).digest("hex")}`;
+  return idempotencyPrefix + hash("sha256", name);
 }
 
 export function ledgerKey(nodeId: string): string {
@@ -114,115 +121,38 @@ export function logPrefix(nodeId: string): string {
 const rankDigits = 4;
 const timeDigits = 16;
 
-/** A higher priority gives a lower rank. The config allows priorities from -1000 to 1000. */
-function formatRank(priority: number): string {
-  return String(1000 - priority).padStart(rankDigits, "0");
-}
-
 function padTime(time: number): string {
   return String(Math.max(0, Math.ceil(time))).padStart(timeDigits, "0");
 }
 
-/** A task as read from the store, with the revisions that fence a change to it. */
-export interface LocatedTask extends TaskState {
-  readonly taskRevision: number;
-  /** 0 without a claim. */
-  readonly claimRevision: number;
-}
-
-export type KeyChange = Extract<Operation, { operation: "put" | "delete" }>;
-
-export function readLocated(taskEntry: Entry, claimEntry: Entry | null): LocatedTask {
-  const task = readTask(taskEntry.value);
-  const claim = claimEntry === null ? null : readClaim(claimEntry);
-  return { task, claim, taskRevision: taskEntry.modRevision, claimRevision: claimEntry?.modRevision ?? 0 };
-}
-
-const clientJsonFields = ["payload", "result", "error"] as const;
-
-/** A task is stored as one JSON object that contains the client's JSON verbatim. */
-function readTask(value: string): Task {
-  const { rest, texts } = splitJson(value, clientJsonFields);
-  const { payload = jsonNull, result = jsonNull, error = jsonNull } = texts;
-  return Object.assign(JSON.parse(rest) as Task, {
-    payload,
-    result,
-    error: error === jsonNull ? null : readError(error),
-  });
-}
-
-function readError(value: string): TaskError {
-  const { rest, texts } = splitJson(value, ["details"]);
-  return { ...(JSON.parse(rest) as TaskError), details: texts.details ?? jsonNull };
-}
-
-export function encodeTask(task: Task): string {
-  const fields = { ...task, payload: undefined, result: undefined, error: undefined };
-  return buildJsonObject(fields, { payload: task.payload, result: task.result, error: errorJson(task.error) });
-}
-
-export function putClaim(id: string, claim: Claim): KeyChange {
-  return { operation: "put", key: claimKey(id), value: JSON.stringify(storedClaim(claim)) };
-}
-
-export function indexChanges(before: TaskState | null, after: TaskState | null): KeyChange[] {
-  const old = before === null ? new Map<string, string>() : indexEntries(before);
-  const wanted = after === null ? new Map<string, string>() : indexEntries(after);
-  const changes: KeyChange[] = [];
-  for (const key of old.keys()) if (!wanted.has(key)) changes.push({ operation: "delete", key });
-  for (const [key, value] of wanted) if (old.get(key) !== value) changes.push({ operation: "put", key, value });
-  return changes;
-}
-
-/** Returns all writes for a task's change of state. Null means that the task does not exist. */
-export function stateChanges(before: TaskState | null, after: TaskState | null): KeyChange[] {
-  const changes = indexChanges(before, after);
-  if (after !== null) {
-    changes.push({ operation: "put", key: taskKey(after.task.id), value: encodeTask(after.task) });
-    if (after.claim !== null) changes.push(putClaim(after.task.id, after.claim));
-  } else if (before !== null) changes.push({ operation: "delete", key: taskKey(before.task.id) });
-  if (before !== null && before.claim !== null && (after === null || after.claim === null)) {
-    changes.push({ operation: "delete", key: claimKey(before.task.id) });
-  }
-  return changes;
-}
-
-/** The index keys of a state and their values. */
-export function indexEntries(state: TaskState): Map<string, string> {
-  const { task, claim } = state;
+/** The index keys of a task and their values. A running task has its claim instead. */
+export function indexEntries(task: Task): Map<string, string> {
+  const { id, type, status, idempotency, deadline } = task;
   const entries = new Map<string, string>();
-  if (task.idempotency !== null) entries.set(idempotencyKey(task.idempotency.key), task.id);
-  switch (task.status) {
-    case "pending":
-      entries.set(queueKey(task.priority, task.id), task.type);
-      entries.set(typeQueueKey(task.type, task.priority, task.id), task.type);
-      break;
-    case "scheduled":
-      entries.set(dueKey("retry", task.notBefore ?? 0, task.id), task.type);
-      break;
-    case "running":
-      entries.set(dueKey("expiry", claim?.checkAt ?? 0, task.id), task.type);
-      break;
-    default:
-      entries.set(dueKey(task.status, task.finishedAt ?? 0, task.id), task.type);
-  }
-  if (task.deadline !== null && (task.status === "pending" || task.status === "scheduled")) {
-    entries.set(dueKey("deadline", task.deadline, task.id), task.type);
+  const digest = idempotency === null ? "" : hash("sha256", idempotency.key);
+  if (digest !== "") entries.set(idempotencyPrefix + digest, id);
+  if (isFinal(status)) entries.set(dueKey(status, task.finishedAt ?? 0, id), `${type} ${digest}`);
+  else if (status !== "running") {
+    const isPending = status === "pending";
+    entries.set(
+      isPending ? typeQueuePrefix(type) + getClaimOrder(task) : dueKey("retry", task.notBefore ?? 0, id),
+      type,
+    );
+    if (deadline !== null) entries.set(dueKey("deadline", deadline, id), type);
   }
   return entries;
 }
 
-type StoredClaim = Omit<Claim, "token"> & { readonly token?: number };
-
-function readClaim(entry: Entry): Claim {
-  const stored = JSON.parse(entry.value) as StoredClaim;
-  return { ...stored, token: stored.token ?? entry.createRevision };
+/** Returns the task's type from the value of an index key. */
+export function getIndexedType(value: string): string {
+  const end = value.indexOf(" ");
+  return end === -1 ? value : value.slice(0, end);
 }
 
-/**
- * A new claim has no token until it is committed. Every later write stores the token in the value, because a restore or a
- * standby recreates the key at a different revision.
- */
-function storedClaim({ token, ...value }: Claim): StoredClaim {
-  return token === 0 ? value : { ...value, token };
+/** Returns all keys of a finished task from its due entry, so that retention need not read it. Undefined in format 2. */
+export function listFinishedKeys({ key, value }: Entry): string[] | undefined {
+  const [, digest] = value.split(" ");
+  if (digest === undefined) return undefined;
+  const id = getTaskIdFromKey(key);
+  return [key, taskKey(id), stateKey(id), ...(digest === "" ? [] : [idempotencyPrefix + digest])];
 }

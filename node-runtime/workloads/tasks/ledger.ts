@@ -1,11 +1,9 @@
 /**
- * A node's ledger: the effect of its own transactions on the counts. Only sums over all nodes are meaningful, since one node
- * submits and another claims. In normal operation no node writes another's ledger, so nodes that share a store do not
- * contend for counters. Pure.
+ * A node's ledger: the effect on the counts of the transactions that it has committed as the owner. Only sums over all nodes
+ * are meaningful. Pure.
  */
-import type { Entry } from "../../store/store.ts";
-import type { TaskContext } from "./context.ts";
-import { ledgerPrefix, logPrefix } from "./layout.ts";
+import type { Entry, Store } from "../../store/store.ts";
+import { formatVersion, ledgerPrefix, logPrefix } from "./layout.ts";
 import { type Action, actions, type TaskStatus, taskStatuses } from "./task.ts";
 
 export interface Ledger {
@@ -46,8 +44,7 @@ export const emptyLedger: Ledger = {
   log: { written: 0, firstKept: 0, trimmedThrough: 0 },
 };
 
-export function toStoredLedger(entry: Entry | null): StoredLedger {
-  if (entry === null) return { ledger: emptyLedger, revision: 0 };
+function toStoredLedger(entry: Entry): StoredLedger {
   const stored = JSON.parse(entry.value) as Ledger;
   return { ledger: { ...stored, totals: { ...emptyLedger.totals, ...stored.totals } }, revision: entry.modRevision };
 }
@@ -86,50 +83,17 @@ function zeros<Name extends string>(names: readonly Name[]): Record<Name, number
   return Object.fromEntries(names.map((name) => [name, 0])) as Record<Name, number>;
 }
 
-// Reads the ledgers of all nodes. Other nodes' values may be a second old, but this node's own are exact.
+export interface Ledgers {
+  readonly byNode: Map<string, StoredLedger>;
+  readonly sum: Ledger;
+  /** Of the read. */
+  readonly revision: number;
+}
 
-/** Maximum age of other nodes' counts if exact values are not needed. */
-const maxCacheAgeMilliseconds = 1_000;
-
-type LedgerReaderDeps = Pick<TaskContext, "store" | "committer" | "nodeId" | "now">;
-
-export class LedgerReader {
-  readonly #deps: LedgerReaderDeps;
-  #others: Ledger = sumLedgers([]);
-  #readAt = Number.NEGATIVE_INFINITY;
-
-  constructor(deps: LedgerReaderDeps) {
-    this.#deps = deps;
-  }
-
-  /** Reads every node's current ledger, their sum, and the revision of the read. */
-  async all(): Promise<{ ledgers: ReadonlyMap<string, StoredLedger>; sum: Ledger; revision: number }> {
-    const { store, committer, nodeId, now } = this.#deps;
-    const { entries, revision } = await store.range({ prefix: ledgerPrefix });
-    const ledgers = new Map(entries.map((entry) => [entry.key.slice(ledgerPrefix.length), toStoredLedger(entry)]));
-    this.#others = sumLedgers([...ledgers].filter(([owner]) => owner !== nodeId).map(([, { ledger }]) => ledger));
-    this.#readAt = now();
-    const own = ledgers.get(nodeId);
-    if (own !== undefined) committer.catchUp(own);
-    return { ledgers, sum: sumLedgers([this.#others, own?.ledger ?? emptyLedger]), revision };
-  }
-
-  /** Returns the current sum over all nodes. */
-  async sum(): Promise<Ledger> {
-    return (await this.all()).sum;
-  }
-
-  /** Rereads the other nodes' ledgers if they are too old for {@link queuedCount}. */
-  async refresh(): Promise<void> {
-    if (Math.abs(this.#deps.now() - this.#readAt) > maxCacheAgeMilliseconds) await this.all();
-  }
-
-  /** Returns the number of queued tasks, including those that this node is about to add. */
-  queuedCount(): number {
-    const { pending, scheduled } = this.#others.counts;
-    const { committer } = this.#deps;
-    return pending + scheduled + committer.projectedCount("pending") + committer.projectedCount("scheduled");
-  }
+export async function readLedgers(store: Store): Promise<Ledgers> {
+  const { entries, revision } = await store.range({ prefix: ledgerPrefix });
+  const byNode = new Map(entries.map((entry) => [entry.key.slice(ledgerPrefix.length), toStoredLedger(entry)]));
+  return { byNode, sum: sumLedgers([...byNode.values()].map(({ ledger }) => ledger)), revision };
 }
 
 export interface StoredLedger {
@@ -165,12 +129,32 @@ export function readChunk(nodeId: string, entry: Entry): LogChunk {
   return { nodeId, key: entry.key, revision: entry.modRevision, index: Number(entry.key.slice(-digits)) };
 }
 
+type StoredRecord = [
+  number,
+  string,
+  Action,
+  string | null,
+  string | null,
+  TaskStatus | null,
+  TaskStatus | null,
+  string?,
+];
+
+/** The prefix makes a node of an earlier release fail instead of misreading the chunk. */
 export function encodeRecords(records: readonly LogRecord[]): string {
-  return JSON.stringify(records);
+  const rows = records.map(({ at, actor, action, taskId, type, from, to, reason }): StoredRecord => {
+    const row: StoredRecord = [at, actor, action, taskId, type, from, to];
+    if (reason !== undefined) row.push(reason);
+    return row;
+  });
+  return `${formatVersion}${JSON.stringify(rows)}`;
 }
 
 export function decodeRecords(value: string): readonly LogRecord[] {
-  return JSON.parse(value) as readonly LogRecord[];
+  if (value.startsWith("[")) return JSON.parse(value) as readonly LogRecord[];
+  return (JSON.parse(value.slice(1)) as StoredRecord[]).map(([at, actor, action, taskId, type, from, to, reason]) => {
+    return { at, actor, action, taskId, type, from, to, ...(reason !== undefined && { reason }) };
+  });
 }
 
 function pad(value: number): string {

@@ -1,15 +1,14 @@
 /**
  * Maintenance mode blocks new tasks and new claims, so that running tasks drain while the others wait. Workers can still
  * heartbeat, complete, fail and release, and tasks can be read, cancelled and retried. The mode is a key in the store, so it
- * survives restarts and applies to every node. Submissions and claims compare that key in their transactions, so none
- * commits after `enable` has responded.
+ * survives restarts and applies to every node.
  */
 import type { ApiProblem } from "../../http/problem.ts";
-import type { Entry, Store } from "../../store/store.ts";
-import type { Committer, Guard } from "./committer.ts";
-import { maintenanceKey } from "./layout.ts";
-import type { LogRecord } from "./ledger.ts";
-import { retryOnConflict, taskProblem } from "./problems.ts";
+import type { Entry } from "../../store/store.ts";
+import type { TaskContext } from "./context.ts";
+import { formatVersion, maintenanceKey } from "./layout.ts";
+import { taskProblem } from "./problems.ts";
+import type { KeyChange } from "./task-codec.ts";
 
 export interface MaintenanceState {
   readonly since: number;
@@ -17,76 +16,73 @@ export interface MaintenanceState {
   readonly reason: string | null;
 }
 
-/** A guard that passes while maintenance mode is off. */
-export const notInMaintenance: Guard = { key: maintenanceKey, target: "createRevision", revision: 0 };
+/** To a node of an earlier release, this means that the mode is on, so it accepts no tasks and reports no empty queue. */
+const off = {
+  isOff: true,
+  since: 0,
+  actor: "coordinator",
+  reason: `the tasks have format ${formatVersion}, which this node's release cannot read; upgrade it`,
+};
+
+type MaintenanceDeps = Pick<TaskContext, "store" | "engine" | "now">;
 
 export class MaintenanceMode {
-  readonly #store: Store;
-  readonly #committer: Committer;
-  readonly #now: () => number;
+  readonly #deps: MaintenanceDeps;
 
-  constructor(store: Store, committer: Committer, now: () => number) {
-    this.#store = store;
-    this.#committer = committer;
-    this.#now = now;
+  constructor(deps: MaintenanceDeps) {
+    this.#deps = deps;
   }
 
   /** Returns the current state, or null if maintenance mode is off. */
   async read(): Promise<MaintenanceState | null> {
-    return decode(await this.#store.get(maintenanceKey));
+    return decodeMaintenance(await this.#deps.store.get(maintenanceKey));
   }
 
   /** Enables maintenance mode. Changes nothing if it is already on. */
   enable(actor: string, reason: string | null): Promise<MaintenanceState | null> {
-    return this.#change(actor, reason, (current, at) => current ?? { since: at, actor, reason });
+    return this.#set(true, actor, reason);
   }
 
   disable(actor: string, reason: string | null): Promise<MaintenanceState | null> {
-    return this.#change(actor, reason, () => null);
+    return this.#set(false, actor, reason);
   }
 
-  #change(
-    actor: string,
-    reason: string | null,
-    decide: (current: MaintenanceState | null, at: number) => MaintenanceState | null,
-  ): Promise<MaintenanceState | null> {
-    return retryOnConflict("maintenance mode", async () => {
-      const entry = await this.#store.get(maintenanceKey);
-      const current = decode(entry);
-      const at = this.#now();
-      const next = decide(current, at);
-      if ((current === null) === (next === null)) return current;
-      const outcome = await this.#committer.commit({
-        guards: [{ key: maintenanceKey, target: "modRevision", revision: entry?.modRevision ?? 0 }],
-        operations: [
-          next === null
-            ? { operation: "delete", key: maintenanceKey }
-            : { operation: "put", key: maintenanceKey, value: JSON.stringify(next) },
-        ],
-        records: [toLogRecord(next, actor, reason, at)],
-      });
-      return outcome.committed ? next : undefined;
+  #set(isOn: boolean, actor: string, reason: string | null): Promise<MaintenanceState | null> {
+    const { engine, now } = this.#deps;
+    return engine.run((queue) => {
+      if (isOn === (queue.maintenance !== null)) return queue.maintenance;
+      const at = now();
+      const action = isOn ? "maintenance-enable" : "maintenance-disable";
+      const record = { at, actor, action, taskId: null, type: null, from: null, to: null } as const;
+      queue.setMaintenance(
+        isOn ? { since: at, actor, reason } : null,
+        reason === null ? record : { ...record, reason },
+      );
+      return queue.maintenance;
     });
   }
 }
 
-export function maintenanceProblem(subject: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
-  const since = state === null ? "" : ` since ${new Date(state.since).toISOString()}`;
-  const reasonSuffix = state?.reason === null || state === null ? "" : ` (${state.reason})`;
+export function maintenanceProblem(
+  subject: string,
+  { since, reason }: MaintenanceState,
+  retryAfter: number,
+): ApiProblem {
+  const cause = `since ${new Date(since).toISOString()}${reason === null ? "" : ` (${reason})`}`;
   return taskProblem(
     "maintenance",
-    `${subject} are rejected: the cluster is in maintenance mode${since}${reasonSuffix}; try again later`,
+    `${subject} are rejected: the cluster is in maintenance mode ${cause}; try again later`,
     {
       headers: { "retry-after": String(Math.ceil(retryAfter / 1000)) },
     },
   );
 }
 
-function decode(entry: Entry | null): MaintenanceState | null {
-  return entry === null ? null : (JSON.parse(entry.value) as MaintenanceState);
+export function decodeMaintenance(entry: Entry | null): MaintenanceState | null {
+  const stored = entry && (JSON.parse(entry.value) as MaintenanceState);
+  return stored === null || "isOff" in stored ? null : stored;
 }
 
-function toLogRecord(next: MaintenanceState | null, actor: string, reason: string | null, at: number): LogRecord {
-  const action = next === null ? "maintenance-disable" : "maintenance-enable";
-  return { at, actor, action, taskId: null, type: null, from: null, to: null, ...(reason === null ? {} : { reason }) };
+export function putMaintenance(state: MaintenanceState | null): KeyChange {
+  return { operation: "put", key: maintenanceKey, value: JSON.stringify(state ?? off) };
 }

@@ -4,7 +4,7 @@ import { type Metrics, oncePerScrape, type TypedCounter, type TypedHistogram } f
 import { StoreError } from "../../store/errors.ts";
 import { getPendingSeconds } from "./health.ts";
 import type { TaskComponents } from "./index.ts";
-import { keptRecords } from "./ledger.ts";
+import { keptRecords, readLedgers } from "./ledger.ts";
 import { errorReasons, taskStatuses, type TaskState } from "./task.ts";
 import type { Transition } from "./transitions.ts";
 import type { StatusCounts } from "./types/type-counts.ts";
@@ -84,17 +84,17 @@ export class TaskMetrics {
 
 /** Registers the gauges. While the store is down, they keep their last values and the other metrics are still served. */
 export function registerGauges(metrics: Metrics, deps: TaskComponents): void {
-  const { ledgers, maintenance, dispatcher, settings } = deps;
+  const { store, maintenance, dispatcher, settings } = deps;
   registerTypeGauges(metrics, deps);
   metrics.gauge(taskMetrics.tasks, (gauge) =>
     ignoreStoreErrors(async () => {
-      const { counts } = await ledgers.sum();
+      const { counts } = (await readLedgers(store)).sum;
       for (const status of taskStatuses) gauge.set({ status }, counts[status]);
     }),
   );
   metrics.gauge(taskMetrics.logEntries, (gauge) =>
     ignoreStoreErrors(async () => {
-      gauge.set(keptRecords((await ledgers.sum()).log));
+      gauge.set(keptRecords((await readLedgers(store)).sum.log));
     }),
   );
   metrics.gauge(taskMetrics.maintenance, (gauge) =>

@@ -7,9 +7,10 @@ import { jsonNull, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { TasksWorkload } from "./index.ts";
-import { indexEntries, readLocated, type LocatedTask } from "./layout.ts";
+import { indexEntries } from "./layout.ts";
+import type { TaskState } from "./task.ts";
 import type { Operation } from "./operations-log.ts";
-import { indexKeys, createNode, recount } from "./testing/nodes.ts";
+import { indexKeys, createNode, readAllTasks, recount, sumLedgers } from "./testing/nodes.ts";
 
 type Command =
   | { kind: "submit"; node: number; priority: number; name: number | null; deadline: number | null; attempts: number }
@@ -70,7 +71,7 @@ const expectedRejections = new Set(["conflict", "fencing-token-stale", "not-foun
 class World {
   readonly submitted = new Set<string>();
   /** Every claim ever granted, including those that have ended. */
-  readonly claims: LocatedTask[] = [];
+  readonly claims: TaskState[] = [];
   /** By task: the tokens whose completion was accepted. */
   readonly completions = new Map<string, Set<number>>();
   readonly #nodes: readonly TasksWorkload[];
@@ -149,17 +150,6 @@ class World {
   }
 }
 
-async function readAll(store: Store): Promise<Map<string, LocatedTask>> {
-  const { entries } = await store.range({ prefix: "tasks/task/" });
-  const located = await Promise.all(
-    entries.map(async (entry) => {
-      const id = entry.key.slice("tasks/task/".length);
-      return [id, readLocated(entry, await store.get(`tasks/claim/${id}`))] as const;
-    }),
-  );
-  return new Map(located);
-}
-
 /** Reads all records in small pages. */
 async function readLog(tasks: TasksWorkload): Promise<Operation[]> {
   const operations: Operation[] = [];
@@ -174,17 +164,17 @@ async function readLog(tasks: TasksWorkload): Promise<Operation[]> {
 }
 
 async function check(world: World, store: Store, tasks: TasksWorkload): Promise<void> {
-  const all = await readAll(store);
+  const all = new Map((await readAllTasks(store)).map((located) => [located.task.id, located]));
   assert.deepEqual([...all.keys()].sort(), [...world.submitted].sort(), "every task is there");
-  const { counts, totals } = await tasks.ledgers.sum();
+  const { counts, totals } = await sumLedgers(tasks);
   assert.deepEqual(counts, await recount(store), "the counts are those of a recount");
 
   const wanted = [...all.values()].flatMap((located) => [
-    ...indexEntries(located).keys(),
+    ...indexEntries(located.task).keys(),
     `tasks/task/${located.task.id}`,
     ...(located.claim === null ? [] : [`tasks/claim/${located.task.id}`]),
   ]);
-  const found = (await indexKeys(store)).filter((key) => key !== "tasks/maintenance");
+  const found = (await indexKeys(store)).filter((key) => !key.startsWith("tasks/state/"));
   assert.deepEqual(found.sort(), wanted.sort(), "each task has exactly the keys of its status");
 
   for (const [id, tokens] of world.completions) {
@@ -204,7 +194,7 @@ async function check(world: World, store: Store, tasks: TasksWorkload): Promise<
 }
 
 /** Checks that each record starts from the previous one's status and that the last matches the task's current status. */
-function replay(log: readonly Operation[], all: ReadonlyMap<string, LocatedTask>): void {
+function replay(log: readonly Operation[], all: ReadonlyMap<string, TaskState>): void {
   const seen = new Map<string, { status: string | null; attempts: number }>();
   for (const { taskId, action, from, to } of log) {
     if (taskId === null) continue;

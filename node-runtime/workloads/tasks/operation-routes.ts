@@ -8,6 +8,7 @@ import type { HealthCheck } from "../../common/health-check.ts";
 import { checkTasks, describeActivity } from "./health.ts";
 import type { TaskComponents } from "./index.ts";
 import type { MaintenanceState } from "./maintenance.ts";
+import { readLedgers } from "./ledger.ts";
 import { excessRecords } from "./operations-log.ts";
 import { getAllowedTypes } from "./allowed-types.ts";
 import { getActor, claimResponse, pageQuery, reasonBody, time } from "./route-common.ts";
@@ -129,7 +130,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
         tags: ["operations"],
         summary: "Trim the operations log",
         description:
-          "Deletes the oldest entries to free space. If other nodes write meanwhile, more than `keep` can remain.",
+          "Deletes the oldest entries to free space. If tasks change meanwhile, more than `keep` can remain.",
         querystring: z.strictObject({
           keep: z
             .string()
@@ -141,7 +142,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, deps: Tas
     },
     async ({ query }) => {
       while (await deps.trimmer.trim(Number(query.keep)));
-      return { remaining: excessRecords(await deps.ledgers.sum(), 0) };
+      return { remaining: excessRecords((await readLedgers(deps.store)).sum, 0) };
     },
   );
   app.get(
@@ -179,10 +180,10 @@ function summarize(checks: readonly HealthCheck[]): Record<string, unknown> {
 
 async function sendMaintenance(
   reply: FastifyReply,
-  { ledgers }: TaskComponents,
+  { store }: TaskComponents,
   state: MaintenanceState | null,
 ): Promise<FastifyReply> {
-  const { counts } = await ledgers.sum();
+  const { counts } = (await readLedgers(store)).sum;
   return sendJson(reply, {
     enabled: state !== null,
     since: formatTime(state?.since ?? null),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { openTestStore } from "../../store/testing/test-store.ts";
 import type { PageQuery } from "./route-common.ts";
-import { createNode } from "./testing/nodes.ts";
+import { createNode, sumLedgers } from "./testing/nodes.ts";
 import type { TasksWorkload } from "./index.ts";
 import type { Operation } from "./operations-log.ts";
 
@@ -91,7 +91,7 @@ describe("the operations log", () => {
     const after = (await readPages(here, "ascending", 100)).operations;
     assert.ok(after.length <= 1000 && after.length > 870, `${after.length} are kept`);
     assert.deepEqual(after, before.slice(-after.length));
-    const { log } = await here.ledgers.sum();
+    const { log } = await sumLedgers(here);
     assert.equal(log.written - log.firstKept, after.length);
     await assert.rejects(here.operations.read({ limit: 10, order: "ascending", cursor: nextCursor ?? "" }), {
       code: "revision-compacted",

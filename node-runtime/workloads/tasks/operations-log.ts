@@ -6,18 +6,17 @@ import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { PageQuery } from "./route-common.ts";
 import type { TaskContext } from "./context.ts";
-import type { ChangeOperation } from "./committer.ts";
 import { followUpRead, readKeysByRange } from "./follow-up-reads.ts";
-import { ledgerKey, logPrefix } from "./layout.ts";
+import { logPrefix } from "./layout.ts";
 import {
   chunkBound,
   decodeRecords,
   keptRecords,
   type Ledger,
-  type LedgerReader,
   type LogChunk,
   type LogRecord,
   readChunk,
+  readLedgers,
   type StoredLedger,
 } from "./ledger.ts";
 
@@ -49,16 +48,14 @@ const chunksPerStep = 64;
 
 export class OperationsLog {
   readonly #store: Store;
-  readonly #ledgers: LedgerReader;
 
-  constructor(store: Store, ledgers: LedgerReader) {
+  constructor(store: Store) {
     this.#store = store;
-    this.#ledgers = ledgers;
   }
 
   /** @throws ApiProblem `revision-compacted` if records after the cursor have been trimmed */
   async read(query: PageQuery): Promise<OperationsPage> {
-    const { ledgers, sum, revision } = await this.#ledgers.all();
+    const { byNode: ledgers, sum, revision } = await readLedgers(this.#store);
     const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
     const { trimmedThrough } = sum.log;
     if (query.order === "ascending" && cursor !== undefined && cursor.revision <= trimmedThrough) {
@@ -175,8 +172,7 @@ function parseCursor(text: string): LogCursor {
   return { revision: Number(match[1]), position: Number(match[2]) };
 }
 
-// Keeps the operations log within its limit by deleting the oldest chunks of all nodes, including removed ones. Each
-// deletion is fenced by the owning node's ledger, so that every record is subtracted exactly once.
+// Keeps the operations log within its limit by deleting the oldest chunks of all nodes, including removed ones.
 
 /** Maximum chunks deleted per node in one run. */
 const chunksPerRun = 1_000;
@@ -204,15 +200,24 @@ export class LogTrimmer {
    * @returns whether more can be trimmed immediately
    */
   async trim(maximum: number): Promise<boolean> {
-    const { ledgers, sum } = await this.#deps.ledgers.all();
+    const { store, engine } = this.#deps;
+    const { byNode, sum } = await readLedgers(store);
     const excess = excessRecords(sum, maximum);
-    if (excess <= 0) return false;
-    const trimPoints = await this.#plan(ledgers, excess);
-    const applied = await Promise.all(trimPoints.map((trimPoint) => this.#apply(trimPoint, ledgers)));
-    if (trimPoints.length === 0 || applied.includes(false)) return false;
+    const trimPoints = excess <= 0 ? [] : await this.#plan(byNode, excess);
+    if (trimPoints.length === 0) return false;
+    // Trimming is idempotent, so the plan need not be current.
+    await engine.run((queue) => {
+      for (const point of trimPoints) {
+        const { nodeId, trimmedThrough } = point;
+        queue.stage({
+          // A chunk's base is the previous chunk's revision, so all chunks up to `trimmedThrough` have a lower base.
+          operations: [{ operation: "deleteRange", start: logPrefix(nodeId), end: chunkBound(nodeId, trimmedThrough) }],
+          ledgerUpdate: { nodeId, apply: (ledger) => ({ ...ledger, log: trimLog(ledger, point) }) },
+        });
+      }
+    });
     return (
-      excess >
-      trimPoints.reduce((total, trimPoint) => total + trimPoint.firstKept - getFirstKept(ledgers, trimPoint.nodeId), 0)
+      excess > trimPoints.reduce((total, point) => total + point.firstKept - getFirstKept(byNode, point.nodeId), 0)
     );
   }
 
@@ -244,30 +249,6 @@ export class LogTrimmer {
       trimPoints.set(chunk.nodeId, { nodeId: chunk.nodeId, firstKept: chunk.next, trimmedThrough: chunk.revision });
     }
     return [...trimPoints.values()];
-  }
-
-  /** @returns false if the node has written in the meantime; its log is then trimmed in a later run */
-  async #apply(trimPoint: TrimPoint, ledgers: ReadonlyMap<string, StoredLedger>): Promise<boolean> {
-    // A chunk's base is the previous chunk's revision, so all chunks up to `trimmedThrough` have a lower base.
-    const drop: ChangeOperation = {
-      operation: "deleteRange",
-      start: logPrefix(trimPoint.nodeId),
-      end: chunkBound(trimPoint.nodeId, trimPoint.trimmedThrough),
-    };
-    const trimLedger = (ledger: Ledger): Ledger => ({ ...ledger, log: trimLog(ledger, trimPoint) });
-    if (trimPoint.nodeId === this.#deps.nodeId) {
-      return (
-        await this.#deps.committer.commit({ guards: [], operations: [drop], records: [], updateLedger: trimLedger })
-      ).committed;
-    }
-    const stored = ledgers.get(trimPoint.nodeId);
-    if (stored === undefined) return false;
-    const key = ledgerKey(trimPoint.nodeId);
-    const { succeeded } = await this.#deps.store.txn({
-      compare: [{ key, target: "modRevision", operator: "=", value: stored.revision }],
-      then: [drop, { operation: "put", key, value: JSON.stringify(trimLedger(stored.ledger)) }],
-    });
-    return succeeded;
   }
 }
 

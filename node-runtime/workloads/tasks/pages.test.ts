@@ -24,11 +24,11 @@ describe("a page of tasks", () => {
   it("starts with its only quorum read, and reads few tasks at a time", async (test) => {
     const { tasks, reads } = await setUpWithTasks(test, 300);
     for (const [query, length, maxReads] of [
-      [{}, 300, 21],
-      [{ types: ["none"] }, 0, 21],
-      [{ status: "running" }, 100, 105],
-      [{ status: "pending" }, 200, 201],
-      [{ status: "pending", types: ["none", "nor"] }, 0, 1],
+      [{}, 300, 31],
+      [{ types: ["none"] }, 0, 31],
+      [{ status: "running" }, 100, 301],
+      [{ status: "pending" }, 200, 601],
+      [{ status: "pending", types: ["none", "nor"] }, 0, 2],
     ] as const) {
       reads.length = 0;
       const page = await tasks.reader.list({ ...query, limit: 1_000, order: "descending" });

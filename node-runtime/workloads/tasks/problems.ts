@@ -10,18 +10,6 @@ export const problemCodes = {
 
 export const taskProblem = createProblemFactory(problemCodes);
 
-/**
- * Repeats a fenced change while it loses against other writers.
- * @param attempt returns undefined if a guard failed
- * @throws ApiProblem `conflict`
- */
-export async function retryOnConflict<Result>(
-  subject: string,
-  attempt: () => Promise<Result | undefined>,
-): Promise<Result> {
-  for (let attempts = 0; attempts < 4; attempts += 1) {
-    const result = await attempt();
-    if (result !== undefined) return result;
-  }
-  throw new ApiProblem("conflict", `${subject} was changed concurrently; read its current state and try again`);
+export function taskNotFound(id: string): ApiProblem {
+  return new ApiProblem("not-found", `there is no task ${id}; it may have been removed after its retention period`);
 }

@@ -4,7 +4,7 @@ import { DeletionPause } from "../../cluster/deletion-pause.ts";
 import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { keptRecords } from "./ledger.ts";
-import { createNode, recount } from "./testing/nodes.ts";
+import { createNode, recount, sumLedgers } from "./testing/nodes.ts";
 
 const hour = 3_600_000;
 
@@ -38,7 +38,7 @@ test("a task fails at its deadline during the pause, and is deleted only afterwa
 
 test("the limits on finished tasks and on the operations log apply only after the pause", async (t) => {
   const { store, tasks, pause, addCancelled } = await setUpPaused(t, { max_finished_tasks: 500, max_operations: 1000 });
-  const countRecords = async (): Promise<number> => keptRecords((await tasks.ledgers.sum()).log);
+  const countRecords = async (): Promise<number> => keptRecords((await sumLedgers(tasks)).log);
   await Promise.all(Array.from({ length: 510 }, addCancelled));
   await tasks.sweeper.sweep();
   assert.equal((await recount(store)).cancelled, 510);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { NoQuorumError } from "../../store/errors.ts";
 import { assertRejected, call, claimOne, openApp, start } from "./testing/app.ts";
 import { indexKeys, recount } from "./testing/nodes.ts";
 
@@ -101,17 +102,13 @@ describe("a batch", () => {
   it("names the queued tasks if it is interrupted", async (test) => {
     const { app, store, tasks } = await openApp(test);
     const txn = store.txn.bind(store);
-    let interruption: Promise<unknown> | undefined;
-    store.txn = (request) => {
-      interruption ??= txn({ then: [{ operation: "put", key: "unrelated", value: "" }] }).then(() =>
-        txn({ then: [{ operation: "put", key: "tasks/maintenance", value: '{"since":0,"reason":null}' }] }),
-      );
-      return txn(request);
-    };
+    let transactions = 0;
+    store.txn = (request) =>
+      (transactions += 1) === 2 ? Promise.reject(new NoQuorumError("no leader")) : txn(request);
     const response = await call(app, "POST", `${base}/batch`, {
       tasks: Array.from({ length: 500 }, () => ({ type: "a" })),
     });
-    assertRejected(response, 503, "maintenance");
+    assertRejected(response, 503, "no-quorum");
     const queued = (await tasks.reader.list({ limit: 1000, order: "ascending" })).tasks.map(({ task }) => task.id);
     assert.ok(queued.length > 0);
     assert.deepEqual(

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { openTestStore } from "../../store/testing/test-store.ts";
 import { toJsonText } from "../../common/json-text.ts";
-import { createNode, recount } from "./testing/nodes.ts";
+import { createNode, recount, sumLedgers } from "./testing/nodes.ts";
 
 describe("submitting", () => {
   it("returns the same task for the same idempotency key, even to concurrent callers", async (test) => {
@@ -52,7 +52,7 @@ describe("submitting", () => {
       "body-too-large",
       /payload must have at most 1024 bytes as JSON, got 1202/,
     );
-    assert.equal((await tasks.ledgers.sum()).counts.pending, 0);
+    assert.equal((await sumLedgers(tasks)).counts.pending, 0);
   });
 
   it("applies the configured default and range of priorities", async (test) => {
@@ -119,12 +119,12 @@ describe("maintenance mode", () => {
     const before = Array.from({ length: 50 }, () => tasks.service.submit({ type: "build" }, "client"));
     const enabled = tasks.maintenance.enable("admin", null);
     await Promise.allSettled([...before, enabled]);
-    const { totals } = await tasks.ledgers.sum();
+    const { totals } = await sumLedgers(tasks);
     const after = await Promise.allSettled(
       Array.from({ length: 50 }, () => tasks.service.submit({ type: "build" }, "client")),
     );
     assert.ok(after.every(({ status }) => status === "rejected"));
-    assert.equal((await tasks.ledgers.sum()).totals.submit, totals.submit);
+    assert.equal((await sumLedgers(tasks)).totals.submit, totals.submit);
   });
 });
 

@@ -8,7 +8,7 @@ const maxWaitMilliseconds = 30_000;
 export type TaskSettings = Readonly<ReturnType<typeof taskSettings>>;
 export type RetrySettings = TaskSettings["retry"];
 
-export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network" | "multiRegion">) {
+export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network">) {
   const { tasks } = config;
   const { retry, retention } = tasks;
   const requestTimeout = parseDuration(config.api.requestTimeout);
@@ -25,7 +25,6 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maxWait: Math.min(maxWaitMilliseconds, requestTimeout / 2),
     /** Maximum concurrent waiting claims. Each holds a connection, and submitters need connections too. */
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
-    hasStandbys: config.multiRegion?.mode === "standby",
     retry: { ...retry, delay: parseDuration(retry.delay), maxDelay: parseDuration(retry.maxDelay) },
     retention: {
       ...retention,

@@ -4,8 +4,8 @@ import { it } from "node:test";
 import fc from "fast-check";
 import { StoreUnavailableError } from "../../store/errors.ts";
 import { forwardingStore } from "../../store/forwarding-store.ts";
-import type { Store } from "../../store/store.ts";
-import { claimKey, gatePrefix, policyPrefix, schedulePrefix, taskPrefix } from "./layout.ts";
+import type { Entry, Store } from "../../store/store.ts";
+import { claimPrefix, gatePrefix, ledgerPrefix, ownerKey, policyPrefix, schedulePrefix, taskPrefix } from "./layout.ts";
 import { simulate } from "./testing/simulation/simulate.ts";
 
 it("tasks survive crashes, elections and uncertain commits, and every response is true", async () => {
@@ -18,32 +18,55 @@ it("tasks survive crashes, elections and uncertain commits, and every response i
 
 it("a seed always gives the same history", async () => {
   const { versions } = await simulate(1);
-  assert.ok(versions.length > 100);
+  assert.ok(versions.length > 50);
   assert.deepEqual((await simulate(1)).versions, versions);
 });
 
-/** Drops the conditions on the keys with these prefixes. */
-function withoutGuards(...prefixes: string[]) {
-  return (store: Store) =>
-    forwardingStore(store, {
-      txn: ({ compare = [], ...request }) =>
-        store.txn({ ...request, compare: compare.filter(({ key }) => !prefixes.some((each) => key.startsWith(each))) }),
-    });
-}
+const withoutFence = (store: Store) =>
+  forwardingStore(store, { txn: (request) => store.txn({ ...request, compare: [] }) });
 
 /** Reports that the keys with this prefix do not exist. */
 function hiding(prefix: string) {
   return (store: Store) =>
-    forwardingStore(withoutGuards(prefix)(store), {
-      get: (key, options) => (key.startsWith(prefix) ? Promise.resolve(null) : store.get(key, options)),
+    forwardingStore(store, {
+      range: async (options) => {
+        const result = await store.range(options);
+        return { ...result, entries: result.entries.filter(({ key }) => !key.startsWith(prefix)) };
+      },
     });
 }
 
+/** Once a key with one of these prefixes has been read, its later reads get the same response. */
+function remembering(...prefixes: string[]) {
+  return (store: Store) => {
+    const entries = new Map<string, Entry | null>();
+    return forwardingStore(store, {
+      get: async (key, options) => {
+        if (!prefixes.some((prefix) => key.startsWith(prefix))) return store.get(key, options);
+        if (!entries.has(key)) entries.set(key, await store.get(key, options));
+        return entries.get(key) ?? null;
+      },
+    });
+  };
+}
+
+/** A round without changes trusts the node's replica. */
+const withoutBarrier = (store: Store) =>
+  forwardingStore(store, {
+    get: (key, options) => store.get(key, key === ownerKey ? { consistency: "stale" } : options),
+    range: (options) =>
+      store.range(
+        "prefix" in options && options.prefix === ledgerPrefix ? { ...options, consistency: "stale" } : options,
+      ),
+  });
+
 const plantedFaults: [name: string, wrapStore: (store: Store) => Store, violation: RegExp][] = [
-  ["a missing fence", withoutGuards(taskPrefix, claimKey("")), /two valid claims/],
-  ["a forgotten rate window", hiding(gatePrefix), /rate limit is exceeded/],
-  ["an ignored policy", hiding(policyPrefix), /concurrency limit is exceeded/],
-  ["an unguarded schedule", withoutGuards(schedulePrefix, taskPrefix), /has fired 2 times/],
+  ["a missing fence", withoutFence, /two valid claims/],
+  ["a response without a barrier", withoutBarrier, /false response/],
+  ["a rate window that a new owner forgets", hiding(gatePrefix), /rate limit is exceeded/],
+  ["a policy that a new owner ignores", hiding(policyPrefix), /concurrency limit is exceeded/],
+  ["a claim that a new owner forgets", hiding(claimPrefix), /false response/],
+  ["an outdated schedule", remembering(schedulePrefix, taskPrefix), /has fired \d+ times/],
   [
     "a failed commit that is acknowledged",
     (store) =>

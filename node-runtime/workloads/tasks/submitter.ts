@@ -1,27 +1,28 @@
 /** Creates tasks, unless their idempotency keys are known or the queue is full or in maintenance. */
 import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { Guard } from "./committer.ts";
 import type { TaskContext } from "./context.ts";
-import { encodeTask, idempotencyKey, type LocatedTask, maintenanceKey } from "./layout.ts";
-import { maintenanceProblem, notInMaintenance } from "./maintenance.ts";
-import { retryOnConflict, taskProblem } from "./problems.ts";
-import { createIdGenerator, type Idempotency } from "./task.ts";
+import type { QueueState } from "./engine/queue-state.ts";
+import { detach } from "./engine/task-cache.ts";
+import { idempotencyKey } from "./layout.ts";
+import { maintenanceProblem } from "./maintenance.ts";
+import { taskProblem } from "./problems.ts";
+import { encodeTask } from "./task-codec.ts";
 import { withoutContents } from "./task-reader.ts";
+import { createIdGenerator, type TaskState } from "./task.ts";
 import { submit, type Submission } from "./transitions.ts";
 
 export interface Submitted {
-  readonly located: LocatedTask;
+  readonly located: TaskState;
   /** False if the idempotency key was known. */
   readonly created: boolean;
 }
 
-/** The earlier task, or what a new one must store and guard. */
-type Lookup =
-  | { readonly earlier: LocatedTask }
-  | { readonly earlier?: undefined; readonly idempotency: Idempotency | null; readonly guards: readonly Guard[] };
+/** The tasks that have the names of a request's idempotency keys, as of the start of the round. */
+type NamedTasks = Map<string, TaskState>;
 
-const withoutKey: Lookup = { idempotency: null, guards: [] };
+/** Earlier tasks are read with their payloads and results. */
+const namesPerStep = 64;
 
 /** Bytes by which a stored task must be able to grow: its claim's outcome and a short error. */
 export const reservedBytes = 4 * 1024;
@@ -41,61 +42,32 @@ export class Submitter {
    * different submission
    */
   async submit(submission: Submission, actor: string): Promise<Submitted> {
-    this.#assertSize(submission);
-    return retryOnConflict("the submission", async () => {
-      const lookup = await this.#lookUp(submission);
-      if (lookup.earlier === undefined) {
-        await this.#deps.ledgers.refresh();
-        this.assertCapacity(1);
-      }
-      return this.#write(submission, lookup, actor);
-    });
+    const [submitted] = await this.#submit([submission], actor, [], (earlier) => earlier);
+    return submitted as Submitted;
   }
 
   /**
-   * Checks all submissions before it writes any. They need several transactions, so an outage can interrupt them.
+   * Checks all submissions before it writes any. They may need several transactions, so an outage can interrupt them.
    * @throws ApiProblem as {@link submit} does; if some tasks were queued, `task_ids` has their IDs and null for the others
    */
   async submitAll(submissions: readonly Submission[], actor: string): Promise<Submitted[]> {
-    for (const submission of submissions) this.#assertSize(submission);
-    const lookups: Lookup[] = [];
-    // Earlier tasks are read with their payloads and results.
-    for (let first = 0; first < submissions.length; first += 32) {
-      const step = await Promise.all(submissions.slice(first, first + 32).map((each) => this.#lookUp(each)));
-      lookups.push(
-        ...step.map((each) => (each.earlier === undefined ? each : { earlier: withoutContents(each.earlier) })),
-      );
+    const ids: (string | null)[] = [];
+    try {
+      return await this.#submit(submissions, actor, ids, withoutContents);
+    } catch (error) {
+      const problem = toProblem(error);
+      if (problem.members["outcome"] !== "unknown" && ids.every((id) => id === null)) throw error;
+      const detail = `the batch was interrupted; the tasks in task_ids are queued, and others may be: ${problem.message}`;
+      throw problem.withDetail(detail, { members: { outcome: "unknown", task_ids: ids } });
     }
-    await this.#deps.ledgers.refresh();
-    this.assertCapacity(lookups.filter(({ earlier }) => earlier === undefined).length);
-    const outcomes = await Promise.allSettled(
-      submissions.map(
-        async (submission, index) =>
-          (await this.#write(submission, lookups[index] ?? withoutKey, actor)) ?? this.submit(submission, actor),
-      ),
-    );
-    const submitted = outcomes.map((outcome) => (outcome.status === "fulfilled" ? outcome.value : null));
-    const failure = outcomes.find((outcome) => outcome.status === "rejected");
-    if (failure === undefined) return submitted.filter((each) => each !== null);
-    const problem = toProblem(failure.reason);
-    const isUnknown = outcomes.some(
-      (outcome) => outcome.status === "rejected" && toProblem(outcome.reason).members.outcome === "unknown",
-    );
-    if (!isUnknown && !submitted.some((each) => each?.created)) throw failure.reason;
-    const members = { outcome: "unknown", task_ids: submitted.map((each) => each?.located.task.id ?? null) };
-    const detail = `the batch was interrupted; the tasks in task_ids are queued, and others may be: ${problem.message}`;
-    throw problem.withDetail(detail, { members });
   }
 
-  /**
-   * Must be called in the same tick as the commit, because uncommitted changes count towards the limit.
-   * @throws ApiProblem `queue-full`
-   */
-  assertCapacity(tasks: number): void {
-    const { ledgers, settings, metrics } = this.#deps;
+  /** @throws ApiProblem `queue-full` */
+  assertCapacity({ counts }: QueueState, tasks: number): void {
+    const { settings, metrics } = this.#deps;
     const { maxQueued } = settings();
-    const queued = ledgers.queuedCount();
-    if (tasks === 0 || queued + tasks <= maxQueued) return;
+    const queued = counts.pending + counts.scheduled;
+    if (queued + tasks <= maxQueued) return;
     metrics.reject("queue-full");
     const detail =
       queued >= maxQueued
@@ -116,53 +88,98 @@ export class Submitter {
     throw new ApiProblem("body-too-large", `${detail}; store its payload elsewhere and pass a reference`);
   }
 
-  /** @returns undefined if a guard failed */
-  async #write(submission: Submission, lookup: Lookup, actor: string): Promise<Submitted | undefined> {
-    if (lookup.earlier !== undefined) return { located: lookup.earlier, created: false };
-    const { writer, now } = this.#deps;
-    const transition = submit(this.#nextId(), { ...submission, idempotency: lookup.idempotency }, now());
-    const outcome = await writer.write(null, transition, { actor, guards: [notInMaintenance, ...lookup.guards] });
-    if (outcome.committed) return { located: outcome.located, created: true };
-    if (outcome.stale.has(maintenanceKey)) await this.#rejectIfInMaintenance();
-    return undefined;
-  }
-
   /**
-   * Idempotency keys are scoped by type. A task uses the unscoped name if it is free, because earlier releases look only
-   * there. The scoped name is longer than any key that a client can send.
+   * @param ids receives the ID of each new task once it is committed
+   * @param trim reduces an earlier task to what the caller needs
    */
-  async #lookUp({ type, idempotency }: Submission): Promise<Lookup> {
-    if (idempotency === null) return withoutKey;
-    const { key, digest } = idempotency;
-    const scoped = JSON.stringify([type, key]).padEnd(256);
-    const [shared, own] = await Promise.all([this.#readName(key), this.#readName(scoped)]);
-    const task = shared.located?.task;
-    const earlier = own.located ?? (type === (task?.idempotency?.type ?? task?.type) ? shared.located : null);
-    if (earlier === null) {
-      const stored = shared.located === null ? { key, digest, type } : { key: scoped, clientKey: key, digest };
-      return { idempotency: stored, guards: [shared.guard, own.guard] };
-    }
-    if (earlier.task.idempotency?.digest === digest) return { earlier };
-    throw new ApiProblem(
-      "conflict",
-      `idempotency_key ${JSON.stringify(key)} was used for a different submission; use a new key`,
-      { members: { task_id: earlier.task.id } },
-    );
+  async #submit(
+    submissions: readonly Submission[],
+    actor: string,
+    ids: (string | null)[],
+    trim: (earlier: TaskState) => TaskState,
+  ): Promise<Submitted[]> {
+    const { engine, now } = this.#deps;
+    for (const submission of submissions) this.#assertSize(submission);
+    ids.push(...submissions.map(() => null));
+    return engine.runCommand(async (queue) => {
+      const named = await this.#readNamedTasks(submissions.flatMap(listNames), trim);
+      return () => {
+        const taken = new Set<string>();
+        const resolved = submissions.map((submission) => resolveSubmission(submission, queue, named, taken));
+        this.#admit(queue, resolved.filter((each) => !("task" in each)).length);
+        return resolved.map((each, index): Submitted => {
+          if ("task" in each) return { located: each, created: false };
+          const transition = submit(this.#nextId(), { ...each, payload: detach(each.payload) }, now());
+          const onCommit = (): void => void (ids[index] = transition.after.task.id);
+          return { located: queue.write(null, transition, actor, { onCommit }), created: true };
+        });
+      };
+    });
   }
 
-  async #readName(name: string): Promise<{ located: LocatedTask | null; guard: Guard }> {
-    const key = idempotencyKey(name);
-    const entry = await this.#deps.store.get(key);
-    const located = entry === null ? null : await this.#deps.reader.find(entry.value);
-    return { located, guard: { key, target: "modRevision", revision: entry?.modRevision ?? 0 } };
+  async #readNamedTasks(names: readonly string[], trim: (earlier: TaskState) => TaskState): Promise<NamedTasks> {
+    const { store, reader } = this.#deps;
+    const named: NamedTasks = new Map();
+    const read = async (name: string): Promise<void> => {
+      const entry = await store.get(idempotencyKey(name));
+      const earlier = entry && (await reader.find(entry.value));
+      if (earlier !== null) named.set(name, trim(earlier));
+    };
+    for (let first = 0; first < names.length; first += namesPerStep)
+      await Promise.all(names.slice(first, first + namesPerStep).map(read));
+    return named;
   }
 
-  /** Throws unless maintenance mode has been disabled in the meantime. */
-  async #rejectIfInMaintenance(): Promise<void> {
-    const { maintenance, settings, metrics } = this.#deps;
-    const state = await maintenance.read();
-    if (state === null) return;
+  #admit(queue: QueueState, tasks: number): void {
+    const { settings, metrics } = this.#deps;
+    if (tasks === 0) return;
+    this.assertCapacity(queue, tasks);
+    if (queue.maintenance === null) return;
     metrics.reject("maintenance");
-    throw maintenanceProblem("new tasks", state, settings().maintenanceRetryAfter);
+    throw maintenanceProblem("new tasks", queue.maintenance, settings().maintenanceRetryAfter);
   }
+}
+
+/**
+ * Idempotency keys are scoped by type. A task uses the unscoped name if it is free, because the tasks of earlier releases are
+ * only there. The scoped name is longer than any key that a client can send.
+ */
+function listNames({ type, idempotency }: Submission): [] | [unscoped: string, scoped: string] {
+  return idempotency === null ? [] : [idempotency.key, JSON.stringify([type, idempotency.key]).padEnd(256)];
+}
+
+/**
+ * Returns the earlier task with the submission's idempotency key, or else the submission with the name that it will use.
+ * @param taken the unscoped names that the request's other submissions will use
+ * @throws ApiProblem `conflict`
+ */
+function resolveSubmission(
+  submission: Submission,
+  queue: QueueState,
+  named: NamedTasks,
+  taken: Set<string>,
+): TaskState | Submission {
+  const { type, idempotency } = submission;
+  const [key, scoped] = listNames(submission);
+  if (idempotency === null || key === undefined || scoped === undefined) return submission;
+  const find = (name: string): TaskState | null => {
+    const id = queue.getWritten(idempotencyKey(name));
+    return id === undefined ? (named.get(name) ?? null) : id === null ? null : queue.find(id);
+  };
+  const shared = find(key);
+  const earlier = find(scoped) ?? (type === (shared?.task.idempotency?.type ?? shared?.task.type) ? shared : null);
+  const { digest } = idempotency;
+  if (earlier === null) {
+    const isFree = shared === null && !taken.has(key);
+    taken.add(key);
+    return { ...submission, idempotency: isFree ? { key, digest, type } : { key: scoped, clientKey: key, digest } };
+  }
+  if (earlier.task.idempotency?.digest === digest) return earlier;
+  throw new ApiProblem(
+    "conflict",
+    `idempotency_key ${JSON.stringify(key)} was used for a different submission; use a new key`,
+    {
+      members: { task_id: earlier.task.id },
+    },
+  );
 }

@@ -4,9 +4,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { openTestStore } from "../../store/testing/test-store.ts";
 import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
-import { dueKey, type LocatedTask } from "./layout.ts";
+import type { TaskState } from "./task.ts";
 import type { Ledger } from "./ledger.ts";
-import { indexKeys, createNode, recount } from "./testing/nodes.ts";
+import { indexKeys, createNode, recount, sumLedgers } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 
@@ -17,14 +17,14 @@ async function setUp(test: TestContext, options: Record<string, unknown> = {}) {
   return { clock, store, tasks, metrics };
 }
 
-async function submitAndClaim(tasks: TasksWorkload, body: { timeout_seconds?: number } = {}): Promise<LocatedTask> {
+async function submitAndClaim(tasks: TasksWorkload, body: { timeout_seconds?: number } = {}): Promise<TaskState> {
   await tasks.service.submit({ type: "build", ...body }, "test");
   const [located] = await tasks.dispatcher.claim({ workerId: "worker-1", types: [], limit: 1, wait: 0 });
   assert.ok(located);
   return located;
 }
 
-function getToken(located: LocatedTask): number {
+function getToken(located: TaskState): number {
   return located.claim?.token ?? 0;
 }
 
@@ -41,58 +41,23 @@ describe("the sweep", () => {
     const moved = await tasks.reader.get(active.task.id);
     assert.equal(moved.task.status, "running");
     assert.equal(moved.claim?.token, getToken(active));
-    assert.equal(moved.claim.checkAt, start + 50_000);
+    assert.equal(moved.claim.expiresAt, start + 50_000);
     clock.time += 20_000;
     await tasks.sweeper.sweep();
     assert.equal((await tasks.reader.get(active.task.id)).task.status, "pending");
   });
 
-  it("leaves no expiry key behind if it moves one while the task is completed", async (test) => {
-    const { clock, store, tasks } = await setUp(test);
-    const claimed = await submitAndClaim(tasks);
-    clock.time += 20_000;
-    await tasks.service.heartbeat(claimed.task.id, getToken(claimed));
-    clock.time += 10_000;
-    const get = tasks.reader.get.bind(tasks.reader);
-    test.mock.method(tasks.reader, "get", get).mock.mockImplementationOnce(async (id: string) => {
-      const located = await get(id);
-      await tasks.sweeper.sweep();
-      return located;
-    });
-    await tasks.service.complete(claimed.task.id, getToken(claimed), jsonNull);
-    assert.deepEqual(
-      (await indexKeys(store)).filter((key) => key.includes("/expiry/")),
-      [],
-    );
-  });
-
-  it("removes orphaned expiry keys, which would hide the claims that are due", async (test) => {
-    const { clock, store, tasks } = await setUp(test);
-    const { task } = await submitAndClaim(tasks);
-    const ids = Array.from({ length: 70 }, (_, index) => (index === 0 ? task.id : `gone-${index}`));
-    await store.txn({
-      then: ids.map((id) => ({ operation: "put", key: dueKey("expiry", start, id), value: "build" })),
-    });
-    clock.time += 30_000;
-    await tasks.sweeper.sweep();
-    assert.equal((await tasks.reader.get(task.id)).task.status, "pending");
-    assert.deepEqual(
-      (await indexKeys(store)).filter((key) => key.includes("/expiry/")),
-      [],
-    );
-  });
-
-  it("leaves expirations to other nodes while this host's clock is out of sync", async (test) => {
-    const clock = { time: start, outOfStep: true };
+  it("expires nothing while the cluster is passive", async (test) => {
+    const clock = { time: start, isPassive: true };
     const { tasks } = createNode(await openTestStore(test), {
       now: () => clock.time,
-      outOfStep: () => clock.outOfStep,
+      isPassive: () => clock.isPassive,
     });
     const { task } = await submitAndClaim(tasks);
     clock.time += 45_000;
     await tasks.sweeper.sweep();
     assert.equal((await tasks.reader.get(task.id)).task.status, "running");
-    clock.outOfStep = false;
+    clock.isPassive = false;
     await tasks.sweeper.sweep();
     assert.equal((await tasks.reader.get(task.id)).task.status, "pending");
   });
@@ -147,7 +112,7 @@ describe("the sweep", () => {
     clock.time += 1;
     await tasks.sweeper.sweep();
     assert.deepEqual(await indexKeys(store), []);
-    assert.equal((await tasks.ledgers.sum()).counts.cancelled, 0);
+    assert.equal((await sumLedgers(tasks)).counts.cancelled, 0);
     const again = await tasks.service.submit({ type: "build", idempotency_key: "once" }, "test");
     assert.equal(again.created, true);
   });
@@ -179,7 +144,7 @@ describe("the sweep", () => {
     assert.equal(claimed.length, 100);
     clock.time += 30_000;
     await Promise.all(nodes.map((tasks) => tasks.sweeper.sweep()));
-    const { totals, counts } = await first.ledgers.sum();
+    const { totals, counts } = await sumLedgers(first);
     assert.equal(totals.expire, 100);
     assert.deepEqual(counts, await recount(store));
     assert.equal(counts.pending, 100);
@@ -213,7 +178,7 @@ describe("the sweep", () => {
       await tasks.start();
       test.after(() => tasks.stop());
       while (tasks.sweeper.status().lastSweep === null) await delay(5);
-      assert.ok(isLeft(await tasks.ledgers.sum()));
+      assert.ok(isLeft(await sumLedgers(tasks)));
     });
   }
 });

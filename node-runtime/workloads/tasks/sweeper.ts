@@ -1,32 +1,41 @@
 /**
  * Handles time-triggered work: expired claims, due retries, missed deadlines and retention. It sleeps until the next item is
- * due, but checks at least once per sweep interval to pick up work that other nodes left behind. Any number of nodes may
- * sweep: every change is fenced, and work that another node has done is skipped.
+ * due, but checks at least once per sweep interval. Only the owner sweeps.
  */
 import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { logFirstFailure, Loop } from "../../common/loop.ts";
+import type { Entry } from "../../store/store.ts";
 import type { TaskContext } from "./context.ts";
+import type { QueueState } from "./engine/queue-state.ts";
 import {
   dueEnd,
   type DueKind,
   dueKinds,
   duePrefix,
   getTaskIdFromKey,
-  indexEntries,
-  type LocatedTask,
+  listFinishedKeys,
   parseDueKeyTime,
 } from "./layout.ts";
-import type { Ledger } from "./ledger.ts";
+import { type Ledger, readLedgers } from "./ledger.ts";
 import { excessRecords, type LogTrimmer } from "./operations-log.ts";
 import type { RetentionPause } from "./retention-pause.ts";
 import type { TaskSettings } from "./settings.ts";
-import { type FinalStatus, isFinal } from "./task.ts";
-import { fence } from "./transition-writer.ts";
-import { due, expire, extendClaim, passDeadline, type Transition } from "./transitions.ts";
+import { type FinalStatus, isFinal, type TaskState } from "./task.ts";
+import { due, expire, extendClaim, passDeadline } from "./transitions.ts";
 import type { UptimeTracker } from "./uptime.ts";
 
-/** Keys of one kind that are processed concurrently. */
-const keysPerStep = 64;
+/** Tasks of one kind that a step reads with their payloads. */
+const tasksPerStep = 64;
+
+/** Finished tasks of one kind that a step removes without reading them. */
+const removalsPerStep = 512;
+
+const actor = "coordinator";
+
+interface DueEntry {
+  readonly kind: DueKind;
+  readonly entry: Entry;
+}
 
 /** Minimum time between two sweeps. */
 const minIntervalMilliseconds = 20;
@@ -76,24 +85,27 @@ export class Sweeper {
   }
 
   /** Wakes the sweeper earlier if a changed task is due before anything else. */
-  scheduleFor({ task, claim }: LocatedTask): void {
-    const times = [claim?.checkAt, task.notBefore, isFinal(task.status) ? null : task.deadline];
+  scheduleFor({ task, claim }: TaskState): void {
+    const times = [claim?.expiresAt, task.notBefore, isFinal(task.status) ? null : task.deadline];
     for (const time of times) if (time !== null && time !== undefined && time < this.#wakeAt) this.#sleepUntil(time);
   }
 
-  /** Processes everything that is due now. Skips items that another node is processing concurrently. */
+  /** Processes everything that is due now. */
   async sweep(): Promise<void> {
-    const { trimmer, settings, outOfStep } = this.#deps;
-    // If this clock is the correct one, a claim merely expires late. Expiring it early would lose its work.
-    if (outOfStep()) return;
+    const { trimmer, settings } = this.#deps;
     await this.#repeat(() => this.#processDue());
     for (const group of getRetentionGroups(settings())) await this.#repeatUnlessPaused(() => this.#removeExcess(group));
     await this.#repeatUnlessPaused(() => trimmer.trim(settings().retention.maxOperations));
   }
 
+  get #isActive(): boolean {
+    const { isPassive, ownership } = this.#deps;
+    return !this.#stopped && !isPassive() && ownership.remote === undefined;
+  }
+
   /** @param step returns whether it has more work that it can do */
   async #repeat(step: () => Promise<boolean>): Promise<void> {
-    while (!this.#stopped && (await step()));
+    while (this.#isActive && (await step()));
   }
 
   /** Checks before every step, because a step may free enough space for the pause to apply again. */
@@ -115,9 +127,9 @@ export class Sweeper {
     const startedAt = now();
     let next = startedAt + settings().sweepInterval;
     try {
-      const due = await this.#sweepIfNeeded();
+      const due = this.#isActive ? await this.#sweepIfNeeded() : Infinity;
       this.#lastError = null;
-      // If an item is still due after the sweep, another node is processing it.
+      // An item that is still due after the sweep cannot be processed now.
       if (due > startedAt) next = Math.min(next, due);
     } catch (error) {
       this.#lastError = getErrorMessage(error);
@@ -132,8 +144,8 @@ export class Sweeper {
    * @returns when the next item is due
    */
   async #sweepIfNeeded(): Promise<number> {
-    const { ledgers, settings, now } = this.#deps;
-    const [due, ledger] = await Promise.all([this.#nextDue(), ledgers.sum()]);
+    const { store, settings, now } = this.#deps;
+    const [due, { sum: ledger }] = await Promise.all([this.#nextDue(), readLedgers(store)]);
     const exceedsLimits =
       getRetentionGroups(settings()).some((group) => countExcessTasks(ledger, group) > 0) ||
       excessRecords(ledger, settings().retention.maxOperations) > 0;
@@ -146,23 +158,30 @@ export class Sweeper {
    * Processes one batch of due items.
    * @returns whether any was processed
    */
-  async #processDue(): Promise<boolean> {
-    const keys = await this.#dueKeys();
-    const done = await Promise.all(keys.map(({ kind, key }) => this.#processKey(kind, key)));
-    return done.includes(true);
-  }
-
-  async #dueKeys(): Promise<{ kind: DueKind; key: string }[]> {
-    const { store } = this.#deps;
-    const kinds = await this.#getDueKinds();
-    const found = await Promise.all(
-      kinds.map(async (kind) => {
-        const end = dueEnd(kind, this.#deps.now() - this.#getDueDelay(kind));
-        const { entries } = await store.range({ start: duePrefix(kind), end, limit: keysPerStep, keysOnly: true });
-        return entries.map(({ key }) => ({ kind, key }));
-      }),
-    );
-    return found.flat();
+  #processDue(): Promise<boolean> {
+    const { engine, store, now } = this.#deps;
+    return engine.runCommand(async (queue) => {
+      const at = now();
+      const pages = await Promise.all(
+        (await this.#getDueKinds()).map(async (kind) => {
+          const end = dueEnd(kind, at - this.#getDueDelay(kind));
+          const limit = isFinal(kind) ? removalsPerStep : tasksPerStep;
+          const { entries } = await store.range({ start: duePrefix(kind), end, limit });
+          return loadDueTasks(
+            queue,
+            entries.map((entry) => ({ kind, entry })),
+          );
+        }),
+      );
+      const ids = queue.limits.listExpired(at, tasksPerStep);
+      await Promise.all(ids.map((id) => queue.loadTask(id)));
+      return () => {
+        const staged = queue.changes.length;
+        for (const id of ids) this.#expireClaim(queue, id);
+        for (const entry of pages.flat()) this.#processEntry(queue, entry);
+        return queue.changes.length > staged;
+      };
+    });
   }
 
   async #nextDue(): Promise<number> {
@@ -174,7 +193,15 @@ export class Sweeper {
         return key === undefined ? Number.POSITIVE_INFINITY : parseDueKeyTime(kind, key) + this.#getDueDelay(kind);
       }),
     );
-    return Math.min(...times);
+    return Math.min(...times, await this.#nextExpiry());
+  }
+
+  /** Also makes an owner with only waiting workers notice the changes of other nodes. */
+  #nextExpiry(): Promise<number> {
+    return this.#deps.engine.run((queue) => {
+      queue.needsVerification = true;
+      return queue.limits.getNextExpiry();
+    });
   }
 
   /** Finished tasks are not due while retention is paused. */
@@ -188,65 +215,73 @@ export class Sweeper {
     return kind === "failed" ? failedTasks : isFinal(kind) ? finishedTasks : 0;
   }
 
-  /** @returns whether this node processed the key */
-  async #processKey(kind: DueKind, key: string): Promise<boolean> {
-    const { reader, writer, uptime } = this.#deps;
-    const located = await reader.find(getTaskIdFromKey(key));
-    if (kind === "expiry" && (located === null || !indexEntries(located).has(key)))
-      return this.#removeOrphan(key, located);
-    if (located === null) return false;
-    if (isFinal(kind)) return indexEntries(located).has(key) && (await writer.remove(located, "coordinator"));
-    const now = this.#deps.now();
-    if (kind === "expiry" && located.claim !== null) {
-      const { heartbeatAt, lease } = located.claim;
-      const claim = extendClaim(located.task, located.claim, now + uptime.remainingGrace(heartbeatAt, lease));
-      // A heartbeat or an outage has extended the claim.
-      if (claim.expiresAt > now)
-        return (await writer.writeClaim(located, { ...claim, checkAt: claim.expiresAt })) !== null;
+  #processEntry(queue: QueueState, { kind, entry }: DueEntry): void {
+    if (isFinal(kind)) {
+      queue.removeFinished(entry, kind, actor);
+      return;
     }
-    const transition = dueTransition(kind, located, now);
-    if (transition === null) return false;
-    const outcome = await writer.write(located, transition, { actor: "coordinator" });
-    return outcome.committed;
+    const stored = queue.find(getTaskIdFromKey(entry.key));
+    if (kind === "expiry") {
+      // Only format 2 has these keys. Converting a task removes its key, and earlier releases could leave one behind.
+      if (stored?.claim && stored.outdated?.indexKeys.includes(entry.key)) queue.writeClaim(stored, stored.claim);
+      else queue.stage({ operations: [{ operation: "delete", key: entry.key }] });
+      return;
+    }
+    const now = this.#deps.now();
+    const transition = stored && (passDeadline(stored, now) ?? (kind === "retry" ? due(stored, now) : null));
+    if (transition !== null) queue.write(stored, transition, actor);
   }
 
-  /** Earlier releases could leave an expiry key behind. Enough of them would hide every claim that is due. */
-  async #removeOrphan(key: string, located: LocatedTask | null): Promise<boolean> {
-    const outcome = await this.#deps.committer.commit({
-      guards: fence(located),
-      operations: [{ operation: "delete", key }],
-      records: [],
-    });
-    return outcome.committed;
+  #expireClaim(queue: QueueState, id: string): void {
+    const { uptime } = this.#deps;
+    const now = this.#deps.now();
+    const stored = queue.find(id);
+    if (!stored?.claim || stored.claim.expiresAt > now) return;
+    const { heartbeatAt, lease } = stored.claim;
+    const claim = extendClaim(stored.task, stored.claim, now + uptime.remainingGrace(heartbeatAt, lease));
+    // An outage may have extended the claim.
+    const transition = expire({ task: stored.task, claim }, now);
+    if (transition === null) queue.writeClaim(stored, claim);
+    else queue.write(stored, transition, actor);
   }
 
   /**
    * Removes a batch of the oldest finished tasks above the limit of their group.
    * @returns whether some were removed and more remain
    */
-  async #removeExcess(group: RetentionGroup): Promise<boolean> {
-    const { ledgers, store, reader, writer } = this.#deps;
-    const excess = countExcessTasks(await ledgers.sum(), group);
-    if (excess <= 0) return false;
-    const limit = Math.min(excess, keysPerStep);
-    const oldest = await Promise.all(
-      group.statuses.map(async (kind) => {
-        const { entries } = await store.range({ prefix: duePrefix(kind), limit, keysOnly: true });
-        return entries.map(({ key }) => ({ key, time: parseDueKeyTime(kind, key) }));
-      }),
-    );
-    const first = oldest
-      .flat()
-      .sort((a, b) => a.time - b.time)
-      .slice(0, limit);
-    const removed = await Promise.all(
-      first.map(async ({ key }) => {
-        const located = await reader.find(getTaskIdFromKey(key));
-        return located !== null && indexEntries(located).has(key) && (await writer.remove(located, "coordinator"));
-      }),
-    );
-    return excess > limit && removed.includes(true);
+  #removeExcess(group: RetentionGroup): Promise<boolean> {
+    const { engine, store } = this.#deps;
+    return engine.runCommand(async (queue) => {
+      const limit = Math.min(countExcessTasks(queue, group), removalsPerStep);
+      const pages = await Promise.all(
+        (limit > 0 ? group.statuses : []).map(async (kind) => {
+          const { entries } = await store.range({ prefix: duePrefix(kind), limit });
+          return entries.map((entry) => ({ kind, entry, time: parseDueKeyTime(kind, entry.key) }));
+        }),
+      );
+      const oldest = await loadDueTasks(
+        queue,
+        pages
+          .flat()
+          .sort((a, b) => a.time - b.time)
+          .slice(0, limit),
+      );
+      return () => {
+        const hasExcess = (): boolean => countExcessTasks(queue, group) > 0;
+        const removed = oldest.filter(({ kind, entry }) => hasExcess() && queue.removeFinished(entry, kind, actor));
+        // Under load, there is always a small excess again.
+        return removed.length > 0 && hasExcess() && (limit === removalsPerStep || oldest.length < limit);
+      };
+    });
   }
+}
+
+/** Loads the tasks that their entries do not describe fully. Returns the entries that a step can process. */
+async function loadDueTasks<Due extends DueEntry>(queue: QueueState, due: readonly Due[]): Promise<Due[]> {
+  const unknown = due.filter(({ entry }) => listFinishedKeys(entry) === undefined);
+  await Promise.all(unknown.slice(0, tasksPerStep).map(({ entry }) => queue.loadTask(getTaskIdFromKey(entry.key))));
+  const firstSkipped = unknown[tasksPerStep];
+  return due.slice(0, firstSkipped && due.indexOf(firstSkipped));
 }
 
 /** Statuses that share a limit. Failed tasks have their own, so that successful ones cannot evict them. */
@@ -262,11 +297,6 @@ function getRetentionGroups({ retention }: TaskSettings): RetentionGroup[] {
   ];
 }
 
-function countExcessTasks({ counts }: Ledger, { statuses, maximum }: RetentionGroup): number {
+function countExcessTasks({ counts }: Pick<Ledger, "counts">, { statuses, maximum }: RetentionGroup): number {
   return statuses.reduce((sum, status) => sum + counts[status], 0) - maximum;
-}
-
-function dueTransition(kind: "expiry" | "retry" | "deadline", located: LocatedTask, now: number): Transition | null {
-  if (kind === "expiry") return expire(located, now);
-  return kind === "retry" ? (passDeadline(located, now) ?? due(located, now)) : passDeadline(located, now);
 }

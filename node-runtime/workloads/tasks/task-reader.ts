@@ -9,16 +9,18 @@ import {
   claimKey,
   claimPrefix,
   duePrefix,
+  getIndexedType,
   getPrefixEnd,
   getTaskIdFromKey,
-  type LocatedTask,
-  queuePrefix,
-  readLocated,
+  stateKey,
   taskKey,
   taskPrefix,
   typeQueuePrefix,
 } from "./layout.ts";
-import type { Task, TaskStatus } from "./task.ts";
+import { taskNotFound } from "./problems.ts";
+import { readQueueHeads } from "./queue-heads.ts";
+import { decodeTask } from "./task-codec.ts";
+import type { Task, TaskState, TaskStatus } from "./task.ts";
 
 export interface TaskQuery extends PageQuery {
   /** Undefined means all tasks. */
@@ -31,10 +33,18 @@ export interface TaskQuery extends PageQuery {
 
 interface TaskPage {
   /** Without payloads and results. */
-  readonly tasks: readonly LocatedTask[];
+  readonly tasks: readonly TaskState[];
   /** Null on the last page. With a filter, a page may be short or empty without being the last. */
   readonly nextCursor: string | null;
 }
+
+/** A page of an index. A position is a key without the index's prefix. */
+interface IndexPage {
+  readonly entries: readonly { readonly position: string; readonly type?: string }[];
+  readonly more: boolean;
+}
+
+type PageShape = Pick<PageQuery, "order" | "limit"> & ReadOptions & { readonly after: string | undefined };
 
 /** Maximum index keys scanned per page. */
 const scanLimit = 1_000;
@@ -55,23 +65,21 @@ export class TaskReader {
   }
 
   /** Returns null if the task does not exist. */
-  async find(id: string, options?: ReadOptions): Promise<LocatedTask | null> {
+  async find(id: string, options?: ReadOptions): Promise<TaskState | null> {
     for (let attempt = 1; ; attempt += 1) {
-      const [taskEntry, claimEntry] = await Promise.all([
-        this.#store.get(taskKey(id), options),
-        this.#store.get(claimKey(id), options),
-      ]);
-      if (taskEntry === null) return null;
-      const located = readLocated(taskEntry, claimEntry);
+      const claim = await this.#store.get(claimKey(id), options);
+      const state = await this.#store.get(stateKey(id), followUpRead);
+      const task = await this.#store.get(taskKey(id), followUpRead);
+      if (task === null) return null;
+      const located = decodeTask(id, { claim, state, task });
       if (isConsistent(located) || attempt === maxReadAttempts) return located;
     }
   }
 
   /** @throws ApiProblem `not-found` */
-  async get(id: string): Promise<LocatedTask> {
+  async get(id: string): Promise<TaskState> {
     const located = await this.find(id);
-    if (located === null)
-      throw new ApiProblem("not-found", `there is no task ${id}; it may have been removed after its retention period`);
+    if (located === null) throw taskNotFound(id);
     return located;
   }
 
@@ -80,137 +88,171 @@ export class TaskReader {
    * ones by finish time, and others by submission.
    */
   async list(query: TaskQuery): Promise<TaskPage> {
-    const prefix = indexPrefix(query);
-    const { types = [] } = query;
-    const filtered = types.length > 0 && !(query.status === "pending" && types.length === 1);
+    const { status, types = [], matches } = query;
+    const isFiltered = matches !== undefined || (types.length > 0 && status !== "pending");
     const isWanted = (type: string | undefined) => type === undefined || types.length === 0 || types.includes(type);
-    const tasks: LocatedTask[] = [];
-    let position = query.cursor === undefined ? null : parseCursor(query.cursor, prefix);
+    const tasks: TaskState[] = [];
+    let after = query.cursor === undefined ? undefined : parseCursor(query.cursor);
     let scanned = 0;
     for (;;) {
-      const { entries, more } = await this.#page(
-        prefix,
-        position,
-        query.order,
-        filtered || query.matches !== undefined ? scanLimit : query.limit,
-      );
-      const keys = entries
-        .filter((entry) => !filtered || isWanted(getIndexedType(entry, prefix)))
-        .map(({ key }) => key);
-      position = entries.at(-1)?.key ?? null;
-      for await (const [key, located] of this.#readTasks(keys, prefix)) {
-        if (!isWanted(located.task.type) || query.matches?.(located.task) === false) continue;
-        if (query.status !== undefined && located.task.status !== query.status) continue;
+      const shape = { after, order: query.order, limit: isFiltered ? scanLimit : query.limit };
+      const { entries, more } = await (status === "pending"
+        ? this.#readPendingPage(types, shape)
+        : this.#readPage(indexPrefix(status), shape));
+      const positions = entries.filter(({ type }) => isWanted(type)).map(({ position }) => position);
+      after = entries.at(-1)?.position;
+      for await (const [position, located] of this.#readTasks(positions, status)) {
+        if (!isWanted(located.task.type) || matches?.(located.task) === false) continue;
+        if (status !== undefined && located.task.status !== status) continue;
         tasks.push(withoutContents(located));
         if (tasks.length === query.limit)
-          return { tasks, nextCursor: key === position && !more ? null : formatCursor(key, prefix) };
+          return { tasks, nextCursor: position === after && !more ? null : formatCursor(position) };
       }
       scanned += entries.length;
-      if (!more || position === null) return { tasks, nextCursor: null };
-      if (scanned >= scanLimit) return { tasks, nextCursor: formatCursor(position, prefix) };
+      if (!more || after === undefined) return { tasks, nextCursor: null };
+      if (scanned >= scanLimit) return { tasks, nextCursor: formatCursor(after) };
     }
   }
 
-  /** Yields the tasks for adjacent index keys, each with its key. Skips tasks that no longer exist. */
-  async *#readTasks(keys: readonly string[], prefix: string): AsyncGenerator<[string, LocatedTask]> {
+  /** Yields the tasks for adjacent positions of an index. Skips tasks that no longer exist. */
+  async *#readTasks(positions: readonly string[], status: TaskStatus | undefined): AsyncGenerator<[string, TaskState]> {
     const store = this.#store;
-    for (let first = 0; first < keys.length; first += tasksPerStep) {
-      const step = keys.slice(first, first + tasksPerStep);
+    // The keys of tasks are adjacent only if all are listed.
+    const read = (keys: readonly string[]): Promise<(Entry | null)[]> =>
+      status === undefined
+        ? readKeysByRange(store, keys)
+        : Promise.all(keys.map((key) => store.get(key, followUpRead)));
+    const mayRun = status === undefined || status === "pending" || status === "running";
+    for (let first = 0; first < positions.length; first += tasksPerStep) {
+      const step = positions.slice(first, first + tasksPerStep);
       const ids = step.map(getTaskIdFromKey);
-      // Tasks and claims are adjacent only in id order. The other indexes contain no running tasks.
-      const [tasks, claims] = await Promise.all([
-        prefix === taskPrefix
-          ? readKeysByRange(store, step)
-          : Promise.all(ids.map((id) => store.get(taskKey(id), followUpRead))),
-        isById(prefix) ? readKeysByRange(store, ids.map(claimKey)) : [],
-      ]);
-      for (const [index, key] of step.entries()) {
-        const entry = tasks[index] ?? null;
-        if (entry === null) continue;
+      const claims = mayRun ? await read(ids.map(claimKey)) : [];
+      const states = await read(ids.map(stateKey));
+      const tasks = await read(ids.map(taskKey));
+      for (const [index, position] of step.entries()) {
+        const task = tasks[index] ?? null;
+        if (task === null) continue;
+        const state = states[index] ?? null;
         // Reads from memory or from the embedded store never yield to other requests.
-        if (entry.value.length > largeTaskLength) await setImmediate();
-        const read = readLocated(entry, claims[index] ?? null);
-        const located = isConsistent(read) ? read : await this.find(read.task.id, followUpRead);
-        if (located !== null) yield [key, located];
+        if (task.value.length + (state?.value.length ?? 0) > largeTaskLength) await setImmediate();
+        const found = decodeTask(getTaskIdFromKey(position), { claim: claims[index] ?? null, state, task });
+        const located = isConsistent(found) ? found : await this.find(found.task.id, followUpRead);
+        if (located !== null) yield [position, located];
       }
     }
   }
 
-  /** Reads a page of index keys, with their values (the types) if those are small. */
-  async #page(prefix: string, position: string | null, order: TaskQuery["order"], limit: number) {
-    const keysOnly = isById(prefix);
-    if (position === null) return this.#store.range({ prefix, limit, order, keysOnly });
+  async #readPage(prefix: string, { after, ...shape }: PageShape): Promise<IndexPage> {
+    // The values of the other indexes are small, and have the types.
+    const keysOnly = prefix === taskPrefix || prefix === claimPrefix;
     // Ids have exactly 36 characters, so the next key in either direction is the next task.
-    const interval =
-      order === "ascending"
-        ? { start: `${position}\u0000`, end: getPrefixEnd(prefix) }
-        : { start: prefix, end: position };
-    return this.#store.range({ ...interval, limit, order, keysOnly });
+    const selection =
+      after === undefined
+        ? { prefix }
+        : shape.order === "ascending"
+          ? { start: `${prefix}${after}\u0000`, end: getPrefixEnd(prefix) }
+          : { start: prefix, end: prefix + after };
+    const { entries, more } = await this.#store.range({ ...selection, ...shape, keysOnly });
+    const toEntry = ({ key, value }: Entry) => ({
+      position: key.slice(prefix.length),
+      ...(!keysOnly && { type: getIndexedType(value) }),
+    });
+    return { entries: entries.map(toEntry), more };
   }
 
-  /** Returns the earliest submitted pending task, or null. Reads one task for each priority in use. */
-  async oldestPending(type?: string): Promise<LocatedTask | null> {
-    let oldest: string | null = null;
-    let start = type === undefined ? queuePrefix : typeQueuePrefix(type);
-    const end = getPrefixEnd(start);
-    for (let priorities = 0; priorities < maximumPriorities; priorities += 1) {
-      const options = priorities === 0 ? {} : followUpRead;
-      const { entries } = await this.#store.range({ start, end, limit: 1, keysOnly: true, ...options });
-      const key = entries[0]?.key;
-      if (key === undefined) break;
-      const id = getTaskIdFromKey(key);
-      if (oldest === null || id < oldest) oldest = id;
-      start = `${key.slice(0, key.length - id.length - 1)}0`;
+  /**
+   * Merges the queues of the types.
+   * @param types empty means all
+   */
+  async #readPendingPage(types: readonly string[], shape: PageShape): Promise<IndexPage> {
+    const { after, order, limit } = shape;
+    const compare = (a: string, b: string): number => (a < b === (order === "ascending") ? -1 : 1);
+    const heads = types.length === 0 ? await readQueueHeads(this.#store) : undefined;
+    let positions: string[] = [];
+    let more = false;
+    for (const [index, type] of [...(heads?.keys() ?? types)].entries()) {
+      const head = heads?.get(type);
+      if (head?.isComplete) {
+        positions.push(
+          ...head.orders.filter((each) => after === undefined || (each !== after && compare(after, each) < 0)),
+        );
+        continue;
+      }
+      const page = await this.#readPage(typeQueuePrefix(type), { ...shape, ...((heads ?? index > 0) && followUpRead) });
+      positions.push(...page.entries.map(({ position }) => position));
+      more ||= page.more;
     }
-    return oldest === null ? null : this.find(oldest, followUpRead);
+    more ||= positions.length > limit;
+    positions = positions.sort(compare).slice(0, limit);
+    return { entries: positions.map((position) => ({ position })), more };
+  }
+
+  /**
+   * Returns the earliest submitted pending task, or null.
+   * @param isWanted default: all types
+   */
+  async oldestPending(isWanted: (type: string) => boolean = () => true): Promise<TaskState | null> {
+    const ids: string[] = [];
+    for (const [type, { orders, isComplete }] of await readQueueHeads(this.#store)) {
+      if (!isWanted(type)) continue;
+      ids.push(...(isComplete ? orders.map(getTaskIdFromKey) : await this.#readFirstIds(type, followUpRead)));
+    }
+    return this.#findOldest(ids);
+  }
+
+  async oldestPendingOfType(type: string): Promise<TaskState | null> {
+    return this.#findOldest(await this.#readFirstIds(type));
+  }
+
+  #findOldest(ids: readonly string[]): Promise<TaskState | null> {
+    if (ids.length === 0) return Promise.resolve(null);
+    return this.find(
+      ids.reduce((a, b) => (a < b ? a : b)),
+      followUpRead,
+    );
+  }
+
+  /** Returns the first pending task of each priority that a type uses. */
+  async #readFirstIds(type: string, options?: ReadOptions): Promise<string[]> {
+    const ids: string[] = [];
+    const end = getPrefixEnd(typeQueuePrefix(type));
+    for (let start = typeQueuePrefix(type); ids.length < maximumPriorities;) {
+      const page = { start, end, limit: 1, keysOnly: true };
+      const [entry] = (await this.#store.range({ ...page, ...(ids.length === 0 ? options : followUpRead) })).entries;
+      if (entry === undefined) break;
+      const id = getTaskIdFromKey(entry.key);
+      ids.push(id);
+      start = getPrefixEnd(entry.key.slice(0, -id.length));
+    }
+    return ids;
   }
 }
 
 /** Maximum number of priorities checked for the oldest task. */
 const maximumPriorities = 64;
 
-/** A task and its claim are read separately, so a claim may have started or ended in between. */
-function isConsistent({ task, claim }: LocatedTask): boolean {
+/** In format 2, a claim may have started or ended between the reads. */
+function isConsistent({ task, claim }: TaskState): boolean {
   return (task.status === "running") === (claim !== null);
 }
 
 /** Clones the error details, because a substring keeps its entire source string in memory. */
-export function withoutContents(located: LocatedTask): LocatedTask {
+export function withoutContents(located: TaskState): TaskState {
   const { task } = located;
   const error = task.error === null ? null : structuredClone(task.error);
   return { ...located, task: { ...task, payload: jsonNull, result: jsonNull, error } };
 }
 
-/** Returns true if the task or claim keys themselves serve as the index. */
-function isById(prefix: string): boolean {
-  return prefix === taskPrefix || prefix === claimPrefix;
+function indexPrefix(status: Exclude<TaskStatus, "pending"> | undefined): string {
+  if (status === undefined) return taskPrefix;
+  return status === "running" ? claimPrefix : duePrefix(status === "scheduled" ? "retry" : status);
 }
 
-function indexPrefix({ status, types: [type, ...others] = [] }: TaskQuery): string {
-  switch (status) {
-    case undefined:
-      return taskPrefix;
-    case "pending":
-      return type === undefined || others.length > 0 ? queuePrefix : typeQueuePrefix(type);
-    case "running":
-      return claimPrefix;
-    case "scheduled":
-      return duePrefix("retry");
-    default:
-      return duePrefix(status);
-  }
+function formatCursor(position: string): string {
+  return Buffer.from(position).toString("base64url");
 }
 
-/** Returns the type stored in the index, or undefined if only the task has it. */
-function getIndexedType(entry: Entry, prefix: string): string | undefined {
-  return isById(prefix) ? undefined : entry.value;
-}
-
-function formatCursor(key: string, prefix: string): string {
-  return Buffer.from(key.slice(prefix.length)).toString("base64url");
-}
-
-function parseCursor(cursor: string, prefix: string): string {
+function parseCursor(cursor: string): string {
   const rest = Buffer.from(cursor, "base64url").toString();
   if (!/^(?:\d{1,16}\/)?[0-9a-f-]{36}$/.test(rest)) {
     throw new ApiProblem(
@@ -218,5 +260,5 @@ function parseCursor(cursor: string, prefix: string): string {
       `cursor must be the next_cursor of a page of the same query, got ${JSON.stringify(cursor.slice(0, 80))}`,
     );
   }
-  return prefix + rest;
+  return rest;
 }

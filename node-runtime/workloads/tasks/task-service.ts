@@ -1,12 +1,13 @@
-/** Task operations on the store. Each method reads, applies the pure state machine, and commits with fencing. */
+/** The operations on single tasks. Each applies the pure state machine in the engine. */
 import { compactJson, jsonNull, type JsonText, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { TaskContext } from "./context.ts";
-import { encodeTask, type LocatedTask } from "./layout.ts";
-import { retryOnConflict } from "./problems.ts";
+import type { QueueState } from "./engine/queue-state.ts";
+import { taskNotFound } from "./problems.ts";
 import { fitToLimit, parseDeadline, parseSubmission, type SubmissionBody } from "./submission.ts";
 import { reservedBytes, type Submitted, type Submitter } from "./submitter.ts";
-import type { Claim, Task } from "./task.ts";
+import { encodeTask, type StoredTask } from "./task-codec.ts";
+import type { Claim, Task, TaskState } from "./task.ts";
 import * as transitions from "./transitions.ts";
 import type { Failure, Transition } from "./transitions.ts";
 
@@ -41,7 +42,7 @@ export class TaskService {
    * @param lease replaces the claim's lease, even with a shorter one
    * @throws ApiProblem `not-found`, `fencing-token-stale`
    */
-  heartbeat(id: string, token: number, lease?: number): Promise<LocatedTask> {
+  heartbeat(id: string, token: number, lease?: number): Promise<TaskState> {
     const { settings, now } = this.#deps;
     return this.#changeClaim(id, (located) => {
       const length = lease ?? located.claim?.lease ?? settings().heartbeatTimeout;
@@ -51,12 +52,14 @@ export class TaskService {
 
   /**
    * Completes a task with a result. Idempotent for the same token.
+   * @param types the task must have one of them, unless there are none
    * @throws ApiProblem `body-too-large`; the worker may then send a smaller result, and the task is not run again
    */
-  async complete(id: string, token: number, result: JsonText): Promise<LocatedTask> {
+  async complete(id: string, token: number, result: JsonText, types: readonly string[] = []): Promise<TaskState> {
     const { settings, now } = this.#deps;
     try {
       return await this.change(id, (located) => {
+        if (types.length > 0 && !types.includes(located.task.type)) throw taskNotFound(id);
         const completion = transitions.complete(located, token, result, now());
         if (completion === null) return [null, ""];
         const maximum = Math.min(settings().maxResultBytes, this.#getFreeBytes(located.task, result));
@@ -85,7 +88,7 @@ export class TaskService {
   }
 
   /** Ends an attempt without a result. The task is either retried or marked as failed. An oversized error is shortened. */
-  fail(id: string, token: number, failure: Failure): Promise<LocatedTask> {
+  fail(id: string, token: number, failure: Failure): Promise<TaskState> {
     const { settings, now } = this.#deps;
     return this.change(id, (located) => {
       const fitted = shortenFailure(failure, maxErrorLength, maxDetailBytes);
@@ -97,77 +100,61 @@ export class TaskService {
   }
 
   /** Returns a task to the queue after `delay`. The attempt does not count. */
-  release(id: string, token: number, delay?: number): Promise<LocatedTask> {
+  release(id: string, token: number, delay?: number): Promise<TaskState> {
     const { now } = this.#deps;
     return this.change(id, (located) => [transitions.release(located, token, now(), delay), getWorkerId(located)]);
   }
 
   /** Queues a failed, cancelled or scheduled task immediately and resets its attempts. */
-  async retry(id: string, deadline: string | null | undefined, actor: string): Promise<LocatedTask> {
-    const { now, ledgers, submitter } = this.#deps;
+  async retry(id: string, deadline: string | null | undefined, actor: string): Promise<TaskState> {
+    const { now, submitter } = this.#deps;
     const parsedDeadline = deadline === undefined ? undefined : parseDeadline(deadline, now());
-    await ledgers.refresh();
-    return this.change(id, (located) => {
+    return this.change(id, (located, queue) => {
       const transition = transitions.retry(located, parsedDeadline, now());
-      if (located.task.status !== "scheduled") submitter.assertCapacity(1);
+      if (located.task.status !== "scheduled") submitter.assertCapacity(queue, 1);
       return [transition, actor];
     });
   }
 
   /** Cancels an unfinished task. Its worker finds out on its next call. */
-  cancel(id: string, reason: string | undefined, actor: string): Promise<LocatedTask> {
+  cancel(id: string, reason: string | undefined, actor: string): Promise<TaskState> {
     return this.change(id, (located) => [transitions.cancel(located, reason, this.#deps.now()), actor]);
   }
 
   /** Deletes a task in any status, without waiting for its retention period. */
-  async purge(id: string, actor: string): Promise<void> {
-    const { reader, writer } = this.#deps;
-    await retryOnConflict(`task ${id}`, async () => (await writer.remove(await reader.get(id), actor)) || undefined);
+  purge(id: string, actor: string): Promise<void> {
+    return this.#withTask(id, (stored, queue) => {
+      queue.remove(stored, actor);
+    });
   }
 
   /**
    * Applies a transition to the task's current state.
    * @throws ApiProblem `not-found`, `conflict`
    */
-  change(id: string, decide: (located: LocatedTask) => Decision): Promise<LocatedTask> {
-    const { reader, recent, writer } = this.#deps;
-    return retryOnConflict(`task ${id}`, async () => {
-      const guess = decideOnGuess(recent.takeRunning(id), decide);
-      const located = guess?.located ?? (await reader.get(id));
-      const [transition, actor] = guess?.decision ?? decide(located);
-      if (transition === null) return located;
-      const outcome = await writer.write(located, transition, { actor });
-      return outcome.committed ? outcome.located : undefined;
+  change(id: string, decide: (located: TaskState, queue: QueueState) => Decision): Promise<TaskState> {
+    return this.#withTask(id, (stored, queue) => {
+      const [transition, actor] = decide(stored, queue);
+      return transition === null ? stored : queue.write(stored, transition, actor);
     });
   }
 
-  #changeClaim(id: string, decide: (located: LocatedTask) => Claim): Promise<LocatedTask> {
-    const { reader, writer } = this.#deps;
-    return retryOnConflict(`task ${id}`, async () => {
-      const located = await reader.get(id);
-      return (await writer.writeClaim(located, decide(located))) ?? undefined;
+  #changeClaim(id: string, decide: (located: TaskState) => Claim): Promise<TaskState> {
+    return this.#withTask(id, (stored, queue) => queue.writeClaim(stored, decide(stored)));
+  }
+
+  #withTask<Result>(id: string, apply: (stored: StoredTask, queue: QueueState) => Result): Promise<Result> {
+    return this.#deps.engine.runCommand(async (queue) => {
+      await queue.loadTask(id);
+      return () => apply(queue.get(id), queue);
     });
   }
 
-  /** Returns the bytes that the task's stored value has left for a result or an error; Infinity if `text` clearly fits. */
+  /** Returns the bytes that the task has left for a result or an error; Infinity if `text` clearly fits. */
   #getFreeBytes(task: Task, text: JsonText): number {
     const { maximumValueBytes } = this.#deps.store.limits;
     if ((task.payload.length + text.length) * 4 < maximumValueBytes) return Infinity;
     return maximumValueBytes - reservedBytes / 4 - Buffer.byteLength(encodeTask({ ...task, error: null }));
-  }
-}
-
-/** Only a write verifies a remembered task. Any other response needs a read. */
-function decideOnGuess(
-  located: LocatedTask | undefined,
-  decide: (located: LocatedTask) => Decision,
-): { located: LocatedTask; decision: Decision } | undefined {
-  if (located === undefined) return undefined;
-  try {
-    const decision = decide(located);
-    return decision[0] === null ? undefined : { located, decision };
-  } catch {
-    return undefined;
   }
 }
 
@@ -186,6 +173,6 @@ function shortenFailure(failure: Failure, maxLength: number, maxBytes: number): 
   };
 }
 
-function getWorkerId(located: LocatedTask): string {
+function getWorkerId(located: TaskState): string {
   return located.claim?.workerId ?? located.task.endedClaim?.workerId ?? "unknown";
 }

@@ -1,7 +1,7 @@
 /** Types for tasks and claims. Times are milliseconds since the epoch, and durations are milliseconds. */
 import { hash, randomUUID } from "node:crypto";
 import { jsonNull, type JsonText, buildJsonObject } from "../../common/json-text.ts";
-import type { DueKind, LocatedTask } from "./layout.ts";
+import type { DueKind } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
 
 /** `scheduled` waits for its start time or its next attempt. The last three are final, although a task can be retried manually. */
@@ -107,18 +107,13 @@ export interface Task {
 
 /** One worker's exclusive right to run one task. */
 export interface Claim {
-  /**
-   * The fencing token: the revision at which the claim's key was created. Every later claim of the task has a higher one.
-   * 0 until it is committed.
-   */
+  /** The fencing token: a revision of the store. Every later claim of the task has a higher one. */
   readonly token: number;
   readonly workerId: string;
   readonly claimedAt: number;
   readonly heartbeatAt: number;
   /** The claim expires at this time unless a heartbeat extends it. */
   readonly expiresAt: number;
-  /** When the sweep checks the claim. At or before `expiresAt`, so that a heartbeat need not move an index key. */
-  readonly checkAt: number;
   /** How long a heartbeat extends the claim. Default: `tasks.heartbeat_timeout`. */
   readonly lease?: number | undefined;
   /** Set if the worker's report was rejected for its size. It is the cause if the attempt ends without a result. */
@@ -143,8 +138,8 @@ export function isFinal(status: TaskStatus | DueKind): status is FinalStatus {
 // API representation of tasks and operations: snake_case, RFC 3339 times, durations in seconds. Pure.
 
 /** Serializes a task. Lists omit payload and result, which can be large. */
-export function taskBody(located: LocatedTask, contents: boolean): JsonText {
-  const { task } = located;
+export function taskBody(state: TaskState, contents: boolean): JsonText {
+  const { task } = state;
   const fields = {
     id: task.id,
     type: task.type,
@@ -161,7 +156,7 @@ export function taskBody(located: LocatedTask, contents: boolean): JsonText {
     not_before: formatTime(task.notBefore),
     started_at: formatTime(task.startedAt),
     finished_at: formatTime(task.finishedAt),
-    claim: claimBody(located),
+    claim: claimBody(state),
   };
   const error = errorJson(task.error);
   return buildJsonObject(fields, contents ? { payload: task.payload, result: task.result, error } : { error });
@@ -174,7 +169,7 @@ export function errorJson(error: TaskError | null): JsonText {
 }
 
 /** Returns the claim of a running task, otherwise null. */
-export function claimBody({ claim }: LocatedTask): Record<string, unknown> | null {
+export function claimBody({ claim }: TaskState): Record<string, unknown> | null {
   if (claim === null) return null;
   return {
     worker_id: claim.workerId,

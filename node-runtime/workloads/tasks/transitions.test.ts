@@ -30,7 +30,10 @@ function pending(changes: Partial<Submission> = {}, now = 0): TaskState {
 
 /** A running task whose claim has been committed with a token. */
 function running(changes: Partial<Submission> = {}, now = 0, token = 7): TaskState {
-  return withToken(transitions.claim(pending(changes, now), "worker-1", lease, now), token);
+  return withToken(
+    transitions.claim(pending(changes, now), { workerId: "worker-1", defaultLease: lease, revision: 1 }, now),
+    token,
+  );
 }
 
 function withToken(transition: Transition | null, token: number): TaskState {
@@ -65,9 +68,14 @@ describe("the task state machine", () => {
   });
 
   it("claims only pending tasks before their deadline", () => {
-    assert.equal(transitions.claim(running(), "worker-2", lease, 0), null);
-    assert.equal(transitions.claim(pending({ deadline: 50 }), "worker-2", lease, 50), null);
-    assert.ok(transitions.claim(pending({ deadline: 50 }), "worker-2", lease, 49));
+    assert.equal(transitions.claim(running(), { workerId: "worker-2", defaultLease: lease, revision: 1 }, 0), null);
+    assert.equal(
+      transitions.claim(pending({ deadline: 50 }), { workerId: "worker-2", defaultLease: lease, revision: 1 }, 50),
+      null,
+    );
+    assert.ok(
+      transitions.claim(pending({ deadline: 50 }), { workerId: "worker-2", defaultLease: lease, revision: 1 }, 49),
+    );
   });
 
   it("treats a repeated ending with the same token as done, and any other token as stale", () => {
@@ -96,7 +104,10 @@ describe("the task state machine", () => {
       assert.equal(transitions.due(failed, (failed.task.notBefore ?? 0) - 1), null);
       const due = after(transitions.due(failed, failed.task.notBefore ?? 0));
       assert.equal(due.task.status, "pending");
-      state = withToken(transitions.claim(due, "worker-1", lease, 0), token + 1);
+      state = withToken(
+        transitions.claim(due, { workerId: "worker-1", defaultLease: lease, revision: 1 }, 0),
+        token + 1,
+      );
     }
     assert.deepEqual(waits, [1_000, 2_000, 3_000]);
     assert.equal(state.task.status, "failed");
@@ -126,7 +137,6 @@ describe("the task state machine", () => {
   it("extends a claim by heartbeats, but not beyond the task's timeout and deadline", () => {
     const held = (state: TaskState, now: number): Claim => transitions.heartbeat(state, 7, lease, now);
     assert.equal(held(running(), 20_000).expiresAt, 50_000);
-    assert.equal(held(running(), 20_000).checkAt, 30_000);
     assert.equal(held(running({ timeout: 40_000 }), 20_000).expiresAt, 40_000);
     assertRejects("fencing-token-stale", () => held(running({ timeout: 40_000 }), 40_000));
     assert.equal(held(running({ deadline: 35_000 }), 20_000).expiresAt, 35_000);

@@ -64,36 +64,32 @@ export function submit(id: string, submission: Submission, now: number): Transit
   return { action: "submit", after: { task, claim: null } };
 }
 
-/**
- * @param keepsLease whether heartbeats use this lease instead of the default
- * @returns null if the task cannot be claimed
- */
-export function claim(
-  state: TaskState,
-  workerId: string,
-  lease: number,
-  now: number,
-  keepsLease = false,
-): Transition | null {
-  const { task } = state;
+/** The terms of a new claim. */
+interface ClaimTerms extends Pick<Claim, "workerId" | "lease"> {
+  readonly defaultLease: number;
+  /** The lowest possible fencing token. */
+  readonly revision: number;
+}
+
+/** @returns null if the task cannot be claimed */
+export function claim({ task }: TaskState, terms: ClaimTerms, now: number): Transition | null {
   if (task.status !== "pending" || isPast(task.deadline, now)) return null;
-  const expiresAt = clampClaimExpiry(task, now, now + lease);
-  const message = task.message && { message: { firstClaimedAt: now, ...task.message } };
+  const { workerId, lease } = terms;
+  const token = Math.max(terms.revision, (task.endedClaim?.token ?? 0) + 1);
+  const expiresAt = clampClaimExpiry(task, now, now + (lease ?? terms.defaultLease));
   return {
     action: "claim",
     after: {
-      task: { ...task, ...message, status: "running", attempts: task.attempts + 1, startedAt: now },
-      claim: {
-        token: 0,
-        workerId,
-        claimedAt: now,
-        heartbeatAt: now,
-        expiresAt,
-        checkAt: expiresAt,
-        ...(keepsLease && { lease }),
-      },
+      task: startAttempt(task, task.attempts + 1, now),
+      claim: { token, workerId, claimedAt: now, heartbeatAt: now, expiresAt, lease },
     },
   };
+}
+
+/** All that a claim changes in its task. */
+export function startAttempt(task: Task, attempts: number, startedAt: number): Task {
+  const message = task.message && { message: { firstClaimedAt: startedAt, ...task.message } };
+  return { ...task, ...message, status: "running", notBefore: null, finishedAt: null, attempts, startedAt };
 }
 
 /** Returns the extended claim. This is not a transition, because the task is unchanged. */
@@ -102,7 +98,7 @@ export function heartbeat(state: TaskState, token: number, lease: number, now: n
   const end = clampClaimExpiry(state.task, activeClaim.claimedAt, Number.POSITIVE_INFINITY);
   if (now >= end) throw createStaleTokenError(state, token, "this attempt has timed out");
   const expiresAt = clampClaimExpiry(state.task, activeClaim.claimedAt, now + lease);
-  return { ...activeClaim, heartbeatAt: now, expiresAt, checkAt: Math.min(activeClaim.checkAt, expiresAt) };
+  return { ...activeClaim, heartbeatAt: now, expiresAt };
 }
 
 /** The claim, valid at least until `time` if the attempt's time limit and the task's deadline allow it. */

@@ -27,7 +27,7 @@ async function setUp(test: TestContext, submission: Partial<SubmissionBody> = {}
   store.get = (key) => (cluster.quorum ? inner.get(key) : Promise.reject(new NoQuorumError("no quorum")));
   store.status = async () => ({ ...(await inner.status()), ...cluster.status });
   store.txn = (request) => cluster.disk.then(() => inner.txn(request));
-  const options = { now: () => cluster.time, term: () => cluster.term, outOfStep: () => cluster.standby };
+  const options = { now: () => cluster.time, term: () => cluster.term, isPassive: () => cluster.standby };
   const { tasks } = createNode(store, options);
   /** Lets time pass with a probe each second, and sweeps at the end if the cluster is up. */
   const run = async (milliseconds: number): Promise<void> => {

@@ -24,7 +24,7 @@ export class UptimeTracker {
   /** Oldest first. */
   readonly #recoveries: Recovery[] = [];
   /** Undefined until tracking starts. */
-  #lastProbe: { readonly at: number; readonly term: number } | "failed" | undefined;
+  #lastProbe: { readonly at: number; readonly epoch: string } | "failed" | undefined;
 
   constructor(deps: TaskContext) {
     this.#deps = deps;
@@ -50,11 +50,11 @@ export class UptimeTracker {
       this.#lastProbe = "failed";
       return;
     }
-    const { now, term, settings } = this.#deps;
+    const { now, settings } = this.#deps;
     const at = now();
     const isRecovery = this.#isInterrupted(at);
     this.#uptime = this.#uptimeAt(at);
-    this.#lastProbe = { at, term: term() };
+    this.#lastProbe = { at, epoch: this.#epoch };
     if (isRecovery) this.#recoveries.push({ at, uptime: this.#uptime });
     // The newest recovery whose grace period is over subsumes all earlier ones.
     const spent = this.#recoveries.findLastIndex(({ uptime }) => this.#uptime - uptime >= settings().heartbeatTimeout);
@@ -78,28 +78,33 @@ export class UptimeTracker {
   }
 
   async #acceptsWrites(): Promise<boolean> {
-    const { store, committer, outOfStep } = this.#deps;
-    if (outOfStep()) return false;
+    const {
+      store,
+      engine: { inFlight },
+      isPassive,
+    } = this.#deps;
+    if (isPassive()) return false;
     // A linearizable read needs a quorum. A stalled disk still serves reads, so the probe also waits for the current write.
-    const [{ healthy, engine, lastError }] = await Promise.all([
-      store.status(),
-      store.get(maintenanceKey),
-      committer.inFlight,
-    ]);
+    const [{ healthy, engine, lastError }] = await Promise.all([store.status(), store.get(maintenanceKey), inFlight]);
     // A store at its size limit rejects only new data, and still accepts heartbeats. With the NOSPACE alarm, etcd does not.
     return healthy || lastError?.code === (engine === "embedded" ? "no_space" : "size_limit");
   }
 
-  /** Whether there was an outage or an election since the last successful probe. */
+  /** Whether there was an outage, an election or a new owner since the last successful probe. */
   #isInterrupted(now: number): boolean {
     const last = this.#lastProbe;
-    return typeof last !== "object" || now - last.at > this.#maximumGap || last.term !== this.#deps.term();
+    return typeof last !== "object" || now - last.at > this.#maximumGap || last.epoch !== this.#epoch;
   }
 
   /** A late probe still adds uptime, or claims would never expire on a cluster that is merely slow. */
   #uptimeAt(now: number): number {
     const last = this.#lastProbe;
     return this.#uptime + (typeof last === "object" ? Math.min(Math.max(now - last.at, 0), this.#maximumGap) : 0);
+  }
+
+  get #epoch(): string {
+    const { term, ownership } = this.#deps;
+    return `${term()} ${ownership.remote?.nodeId ?? ""}`;
   }
 
   get #probeInterval(): number {

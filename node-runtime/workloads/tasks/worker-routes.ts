@@ -1,55 +1,22 @@
 /** Worker routes for tasks: claim, heartbeat, complete, fail, release. */
-import type { FastifyInstance, FastifyRequest } from "fastify";
+import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
-import { ApiProblem, problemResponses } from "../../http/problem.ts";
+import { jsonNull, buildJsonObject } from "../../common/json-text.ts";
+import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { TaskComponents } from "./index.ts";
-import {
-  claimResponse,
-  delaySeconds,
-  json,
-  taskResponse,
-  taskParams,
-  toMilliseconds,
-  typeName,
-} from "./route-common.ts";
+import { claimResponse, delaySeconds, json, taskResponse, taskParams, toMilliseconds } from "./route-common.ts";
 import { recordOversizedReport } from "./oversized-reports.ts";
-import { getAllowedTypes, resolveRequestedTypes } from "./allowed-types.ts";
+import { claimRequest, completeBody, formatClaimed, leaseSeconds, parseClaim, tokenBody } from "./claim-request.ts";
 import { claimBody, taskBody } from "./task.ts";
 
-const leaseSeconds = z.number().min(1).max(43_200).optional();
-
-const claimRequest = z.strictObject({
-  worker_id: z
-    .string()
-    .regex(/^[\x21-\x7e]{1,128}$/, "must be 1 to 128 visible ASCII characters without spaces")
-    .describe("The worker's name"),
-  types: z.array(typeName).max(32).optional().describe("Claim only tasks of these types; default: all types"),
-  limit: z.int().min(1).optional().describe("The maximum number of tasks to claim, up to tasks.max_claim; default 1"),
-  lease_seconds: leaseSeconds.describe(
-    "How long the claim lasts without a heartbeat; default: tasks.heartbeat_timeout",
-  ),
-  wait_seconds: z
-    .number()
-    .min(0)
-    .max(3_600)
-    .optional()
-    .describe(
-      "How long to wait for the first task (long polling); at most 30 s and half of api.request_timeout; default 0",
-    ),
-});
 const claimedTasksResponse = z.object({ tasks: z.array(taskResponse) });
 
-const tokenBody = z.strictObject({
-  fencing_token: z.int().min(1).describe("`claim.fencing_token` from the claim response"),
-});
 const heartbeatBody = tokenBody.extend({ lease_seconds: leaseSeconds.describe("Replaces the claim's lease") });
 const releaseBody = tokenBody.extend({
   delay_seconds: delaySeconds.optional().describe("The task becomes pending after this time"),
 });
-const completeBody = tokenBody.extend({ result: json.optional() });
 const failBody = tokenBody.extend({
   error: z.string().describe("A human-readable description of the error. It is truncated to 4,000 characters"),
   details: json.optional().describe("Any JSON value. If it exceeds 16 KiB, a note is stored instead"),
@@ -67,7 +34,7 @@ const fenced = "Responds with 409 `fencing-token-stale` if the claim has ended o
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
 export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { service, dispatcher, settings } = deps;
+  const { service, dispatcher } = deps;
   app.post(
     `${base}/claim`,
     {
@@ -82,24 +49,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       },
     },
     async (request, reply) => {
-      const { worker_id: workerId, types = [], limit = 1, wait_seconds: wait = 0 } = request.body;
-      const { maxClaim, maxWait } = settings();
-      if (limit > maxClaim) {
-        throw new ApiProblem("invalid-request", `limit must be at most ${maxClaim} (tasks.max_claim), got ${limit}`);
-      }
-      const tasks = await dispatcher.claim({
-        workerId,
-        types:
-          types.length > 0 ? resolveRequestedTypes(request, [...new Set(types)]) : await getDefaultTypes(request, deps),
-        limit,
-        wait: Math.min(wait * 1000, maxWait),
-        lease: toMilliseconds(request.body.lease_seconds),
-        signal: request.signal,
-      });
-      return sendJson(
-        reply,
-        buildJsonObject({}, { tasks: buildJsonArray(tasks.map((located) => taskBody(located, true))) }),
-      );
+      const tasks = await dispatcher.claim(await parseClaim(request, request.body, deps));
+      return sendJson(reply, buildJsonObject({}, { tasks: formatClaimed(tasks) }));
     },
   );
   app.post(
@@ -179,13 +130,4 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       return sendJson(reply, taskBody(located, true));
     },
   );
-}
-
-/** Returns the caller's types without dead-letter queues, unless it has no others. Empty means all types. */
-async function getDefaultTypes(request: FastifyRequest, { policies }: TaskComponents): Promise<readonly string[]> {
-  const allowed = getAllowedTypes(request);
-  if (allowed.length <= 1) return allowed;
-  const stored = await Promise.all(allowed.map((type) => policies.read(type)));
-  const types = allowed.filter((_, index) => stored[index]?.policy.queue?.isDeadLetterQueue !== true);
-  return types.length === 0 ? allowed : types;
 }

@@ -8,7 +8,7 @@ export const data: WorkloadData = {
       replication: "standby",
       // Indexes, counts and the log are derived. Only retention deletes a task; a cancellation updates it.
       isClientWrite: (key, value) =>
-        key.startsWith("tasks/task/") ? value !== null : /^tasks\/(?:policy|schedule)\//.test(key),
+        /^tasks\/(?:task|state)\//.test(key) ? value !== null : /^tasks\/(?:policy|schedule)\//.test(key),
     },
   ],
   datasets: [],

@@ -41,7 +41,10 @@ export const taskMetrics = {
   expired: counter("tasks_expired_total", "Claims that expired because no heartbeat arrived."),
   cancelled: counter("tasks_cancelled_total", "Tasks cancelled."),
   retried: counter("tasks_retried_total", "Tasks requeued manually."),
-  claimConflicts: counter("tasks_claim_conflicts_total", "Claim attempts that lost a race with another node."),
+  claimConflicts: counter(
+    "tasks_claim_conflicts_total",
+    "Commits that were repeated because another node had changed the queue.",
+  ),
   queueSeconds: histogram(
     "task_queue_wait_seconds",
     "Time that a task waited in the queue before it was claimed.",

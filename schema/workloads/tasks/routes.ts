@@ -19,7 +19,11 @@ export const table: NonNullable<WorkloadRoutes["table"]> = {
   },
   matches: [
     { methods: ["POST"], path: `${tasksPath}/claim$`, class: "claim" },
-    { methods: ["POST"], path: `${tasksPath}/[^/]+/(?:heartbeat|complete|fail|release)$`, class: "report" },
+    {
+      methods: ["POST"],
+      path: `${tasksPath}/(?:complete|[^/]+/(?:heartbeat|complete|fail|release))$`,
+      class: "report",
+    },
   ],
   operations: {
     url: sqsUrlPattern,

@@ -1,11 +1,10 @@
 /** Transfers single blocks to and from the disks of other nodes. It does not verify them. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { computeDigest } from "@quorumkit/schema/internal/node-api/signature.ts";
-import type { Dispatcher, Agent } from "undici";
-import { createAgent, request } from "../../../common/connections.ts";
-import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
+import type { Dispatcher } from "undici";
+import { request } from "../../../common/connections.ts";
+import { PeerAgent } from "../../../cluster/peer-auth/peer-agent.ts";
 import { getBlockDirectory } from "../../../p2p/settings.ts";
 import type { ClusterNode, WorkloadContext } from "../../workload.ts";
 import { diskFull } from "../problems.ts";
@@ -27,7 +26,6 @@ function blockUrl({ id, hash, size }: BlockRef): string {
 const timeouts = { headersTimeout: 20_000, bodyTimeout: 20_000 };
 const collectAfterBytes = 1024 * 1024;
 const connectMilliseconds = 3_000;
-const tlsRecheckMilliseconds = 5_000;
 /** libp2p's own stall timeout would keep a client waiting for too long. */
 const p2pMilliseconds = 10_000;
 
@@ -46,7 +44,7 @@ export async function collect(body: AsyncIterable<Buffer> | Iterable<Buffer>, si
 
 export class Peers {
   readonly #context: Pick<WorkloadContext, "peers" | "p2p" | "config">;
-  #current: { agent: Agent; tls: PeerTls; checkedAt: number } | undefined;
+  readonly #agent = new PeerAgent({ failoverMilliseconds: connectMilliseconds });
 
   constructor(context: Pick<WorkloadContext, "peers" | "p2p" | "config">) {
     this.#context = context;
@@ -88,7 +86,7 @@ export class Peers {
   }
 
   async close(): Promise<void> {
-    await this.#current?.agent.destroy();
+    await this.#agent.destroy();
   }
 
   async #send(
@@ -101,7 +99,7 @@ export class Peers {
     if (peers === undefined || apiUrl === undefined) throw new Error(`${nodeId} is not reachable`);
     const path = blockUrl(block);
     const headers = { authorization: await peers.authorize({ method, path, bodyDigest: computeDigest("") }) };
-    const dispatcher = await this.#getAgent(peers.tls);
+    const dispatcher = await this.#agent.get(peers.tls, this.#context.config().network);
     const response = await request(apiUrl + path, { method, headers, body, dispatcher, ...timeouts });
     if (response.statusCode < 300) return response;
     const text = await response.body.text();
@@ -109,22 +107,5 @@ export class Peers {
     throw response.statusCode === 507
       ? diskFull()
       : new Error(`${nodeId} responded with ${response.statusCode} ${text}`);
-  }
-
-  /** Certificates are rotated while the node runs. */
-  async #getAgent(readTls: () => Promise<PeerTls>): Promise<Agent> {
-    const checkedAt = performance.now();
-    if (this.#current !== undefined && checkedAt - this.#current.checkedAt < tlsRecheckMilliseconds) {
-      return this.#current.agent;
-    }
-    const tls = await readTls();
-    const previous = this.#current;
-    const { ca, ...identity } = tls;
-    const options = { tls: { ...identity, ...(ca && { ca: [...ca] }) }, failoverMilliseconds: connectMilliseconds };
-    const { network } = this.#context.config();
-    const agent = previous && isDeepStrictEqual(previous.tls, tls) ? previous.agent : createAgent(network, options);
-    if (agent !== previous?.agent) previous?.agent.close().catch(() => undefined);
-    this.#current = { agent, tls, checkedAt };
-    return agent;
   }
 }

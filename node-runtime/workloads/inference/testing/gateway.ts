@@ -356,6 +356,7 @@ function readConfig(wire: Record<string, unknown>): NodeConfig {
 function peerTransport(signer: PeerSigner): PeerTransport {
   return {
     authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
+    signForwarding: (request) => signer.signForwarding(request),
     tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
   };
 }

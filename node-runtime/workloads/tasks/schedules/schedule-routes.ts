@@ -74,9 +74,7 @@ export function scheduleRoutes(parent: FastifyInstance, base: string, deps: Task
       const isVisible = (id: string): boolean => types.length === 0 || types.some((each) => id.startsWith(`${each}/`));
       const { page, nextCursor } = takePage([...(await schedules.list()).keys()].filter(isVisible), request.query);
       const found = await Promise.all(page.map((id) => schedules.find(id)));
-      const listed = found.flatMap((stored) =>
-        stored === null ? [] : [formatSchedule(stored.schedule, now(), false)],
-      );
+      const listed = found.flatMap((stored) => (stored === null ? [] : [formatSchedule(stored, now(), false)]));
       return sendJson(reply, buildJsonObject({ next_cursor: nextCursor }, { schedules: buildJsonArray(listed) }));
     },
   );
@@ -84,7 +82,7 @@ export function scheduleRoutes(parent: FastifyInstance, base: string, deps: Task
     `${base}/:type/:name`,
     { config: read, schema: { tags, summary: "Get a schedule", params, response } },
     async (request, reply) => {
-      const { schedule } = await schedules.get(getScheduleId(request.params));
+      const schedule = await schedules.get(getScheduleId(request.params));
       return sendJson(reply, formatSchedule(schedule, now(), true));
     },
   );

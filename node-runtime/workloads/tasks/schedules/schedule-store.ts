@@ -1,12 +1,11 @@
 /** Stores cron schedules. A schedule belongs to a task type, so credentials that are limited to types cannot collide. */
 import { buildJsonObject, jsonNull, type JsonText, splitJson } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { Entry } from "../../../store/store.ts";
-import type { Guard } from "../committer.ts";
 import type { TaskContext } from "../context.ts";
-import { type KeyChange, schedulePrefix } from "../layout.ts";
-import { retryOnConflict } from "../problems.ts";
+import type { QueueState } from "../engine/queue-state.ts";
+import { schedulePrefix } from "../layout.ts";
 import type { SubmissionBody } from "../submission.ts";
+import type { KeyChange } from "../task-codec.ts";
 import { type Progress, startProgress, type Timing } from "./slots.ts";
 
 export interface ScheduleSpec extends Timing {
@@ -26,12 +25,7 @@ export interface Schedule extends ScheduleSpec {
   readonly lastMissedAt: number | null;
 }
 
-export interface StoredSchedule {
-  readonly schedule: Schedule;
-  readonly guard: Guard;
-}
-
-/** Each node lists their keys at every check. */
+/** The owner lists their keys at every check. */
 const maxSchedules = 1_000;
 
 export class ScheduleStore {
@@ -47,62 +41,79 @@ export class ScheduleStore {
     return new Map(entries.map(({ key, modRevision }) => [key.slice(schedulePrefix.length), modRevision]));
   }
 
-  async find(id: string): Promise<StoredSchedule | null> {
-    const entry = await this.#deps.store.get(schedulePrefix + id);
-    return (
-      entry && {
-        schedule: decode(entry),
-        guard: { key: entry.key, target: "modRevision", revision: entry.modRevision },
-      }
-    );
+  async find(id: string): Promise<Schedule | null> {
+    return decode((await this.#deps.store.get(schedulePrefix + id))?.value ?? null);
   }
 
   /** @throws ApiProblem `not-found` */
-  async get(id: string): Promise<StoredSchedule> {
+  async get(id: string): Promise<Schedule> {
+    return requireSchedule(id, await this.find(id));
+  }
+
+  /** Reads a schedule for a command of the engine, and returns a function that gets its current state. */
+  async load(queue: QueueState, id: string): Promise<() => Schedule | null> {
     const stored = await this.find(id);
-    if (stored === null) throw new ApiProblem("not-found", `there is no schedule ${id}`);
-    return stored;
+    return () => {
+      const written = queue.getWritten(schedulePrefix + id);
+      return written === undefined ? stored : decode(written);
+    };
   }
 
   /** Creates or replaces a schedule. A new timing applies from now on; otherwise a due slot stays due. */
   put(spec: ScheduleSpec, actor: string): Promise<{ schedule: Schedule; created: boolean }> {
-    const id = getScheduleId(spec);
-    return retryOnConflict(`schedule ${id}`, async () => {
-      const stored = await this.find(id);
-      if (stored === null && (await this.list()).size >= maxSchedules)
+    return this.#deps.engine.runCommand(async (queue) => {
+      const getCurrent = await this.load(queue, getScheduleId(spec));
+      if (getCurrent() === null && (await this.list()).size >= maxSchedules)
         throw new ApiProblem("conflict", `the cluster has ${maxSchedules} schedules, which is the limit; delete some`);
-      const now = this.#deps.now();
-      const old = stored?.schedule ?? {
-        ...spec,
-        progress: startProgress(now),
-        lastSlot: null,
-        lastTaskId: null,
-        lastMissedAt: null,
+      return () => {
+        const current = getCurrent();
+        const now = this.#deps.now();
+        const old = current ?? {
+          ...spec,
+          progress: startProgress(now),
+          lastSlot: null,
+          lastTaskId: null,
+          lastMissedAt: null,
+        };
+        const isRetimed = old.cron !== spec.cron || old.timeZone !== spec.timeZone || old.paused;
+        const schedule = { ...old, ...spec, progress: isRetimed ? { ...old.progress, cursor: now } : old.progress };
+        this.#stage(queue, putSchedule(schedule), spec, actor);
+        return { schedule, created: current === null };
       };
-      const isRetimed = old.cron !== spec.cron || old.timeZone !== spec.timeZone || old.paused;
-      const schedule = { ...old, ...spec, progress: isRetimed ? { ...old.progress, cursor: now } : old.progress };
-      const guard = stored?.guard ?? { key: schedulePrefix + id, target: "modRevision", revision: 0 };
-      const isCommitted = await this.#commit(guard, putSchedule(schedule), spec, actor);
-      return isCommitted ? { schedule, created: stored === null } : undefined;
     });
   }
 
   /** @throws ApiProblem `not-found` */
   delete(id: string, actor: string): Promise<Schedule> {
-    return retryOnConflict(`schedule ${id}`, async () => {
-      const { schedule, guard } = await this.get(id);
-      return (await this.#commit(guard, { operation: "delete", key: guard.key }, schedule, actor))
-        ? schedule
-        : undefined;
+    return this.#deps.engine.runCommand(async (queue) => {
+      const getCurrent = await this.load(queue, id);
+      return () => {
+        const schedule = requireSchedule(id, getCurrent());
+        this.#stage(queue, { operation: "delete", key: schedulePrefix + id }, schedule, actor);
+        return schedule;
+      };
     });
   }
 
-  async #commit(guard: Guard, change: KeyChange, { type, name }: ScheduleSpec, actor: string): Promise<boolean> {
-    const { committer, now } = this.#deps;
+  #stage(queue: QueueState, change: KeyChange, { type, name }: ScheduleSpec, actor: string): void {
     const action = change.operation === "put" ? "schedule-set" : "schedule-delete";
-    const record = { at: now(), actor, action, taskId: null, type, from: null, to: null, reason: name } as const;
-    return (await committer.commit({ guards: [guard], operations: [change], records: [record] })).committed;
+    const record = {
+      at: this.#deps.now(),
+      actor,
+      action,
+      taskId: null,
+      type,
+      from: null,
+      to: null,
+      reason: name,
+    } as const;
+    queue.stage({ operations: [change], record });
   }
+}
+
+function requireSchedule(id: string, schedule: Schedule | null): Schedule {
+  if (schedule === null) throw new ApiProblem("not-found", `there is no schedule ${id}`);
+  return schedule;
 }
 
 export function getScheduleId({ type, name }: Pick<ScheduleSpec, "type" | "name">): string {
@@ -113,7 +124,8 @@ export function putSchedule({ payload, ...fields }: Schedule): KeyChange {
   return { operation: "put", key: schedulePrefix + getScheduleId(fields), value: buildJsonObject(fields, { payload }) };
 }
 
-function decode({ value }: Entry): Schedule {
+function decode(value: string | null): Schedule | null {
+  if (value === null) return null;
   const { rest, texts } = splitJson(value, ["payload"]);
   return { ...(JSON.parse(rest) as Schedule), payload: texts.payload ?? jsonNull };
 }

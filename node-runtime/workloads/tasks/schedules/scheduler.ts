@@ -1,13 +1,9 @@
-/**
- * Fires the slots of cron schedules. Every node does, without a leader: one transaction creates the task and advances the
- * schedule, and it is guarded by the schedule's revision.
- */
+/** Fires the slots of cron schedules on the owner. One transaction creates the task and advances the schedule. */
 import { setImmediate } from "node:timers/promises";
 import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import type { TaskContext } from "../context.ts";
-import { taskKey } from "../layout.ts";
-import { notInMaintenance } from "../maintenance.ts";
+import type { QueueState } from "../engine/queue-state.ts";
 import { parseSubmission } from "../submission.ts";
 import type { Submitter } from "../submitter.ts";
 import { deriveId, formatTime } from "../task.ts";
@@ -54,9 +50,12 @@ export class Scheduler {
    * @returns milliseconds until the next check
    */
   async check(): Promise<number> {
-    const { schedules, maintenance, settings, outOfStep, now } = this.#deps;
+    const { schedules, maintenance, settings, isPassive, ownership, now } = this.#deps;
     const { sweepInterval } = settings();
-    if (outOfStep()) return sweepInterval;
+    if (isPassive() || ownership.remote !== undefined) {
+      this.lastError = null;
+      return sweepInterval;
+    }
     const [revisions, inMaintenance] = await Promise.all([schedules.list(), maintenance.read()]);
     this.#plans = new Map([...this.#plans].filter(([id]) => revisions.has(id)));
     const firing: Promise<string | null>[] = [];
@@ -84,42 +83,48 @@ export class Scheduler {
     const since = this.#deps.now();
     const known = this.#plans.get(id);
     if (known?.revision === revision && known.since <= since) return known;
-    const schedule = (await this.#deps.schedules.find(id))?.schedule;
-    const dueAt =
-      schedule === undefined || schedule.paused ? undefined : getNextSlot(schedule, schedule.progress, since);
+    const schedule = await this.#deps.schedules.find(id);
+    const dueAt = schedule === null || schedule.paused ? undefined : getNextSlot(schedule, schedule.progress, since);
     const plan = { revision, since, dueAt: dueAt ?? Infinity };
     this.#plans.set(id, plan);
     return plan;
   }
 
-  /** If a guard fails, the next check reads the schedule again. */
   async #fire(id: string, since: number): Promise<void> {
-    const { schedules, reader, writer, committer, ledgers, submitter, metrics, log, now } = this.#deps;
-    const stored = await schedules.find(id);
-    if (stored === null || stored.schedule.paused || stored.guard.revision !== this.#plans.get(id)?.revision) return;
-    const { schedule, guard } = stored;
-    // Catching up is expensive, and would be repeated at each check while the queue is full.
-    await ledgers.refresh();
-    submitter.assertCapacity(1);
-    const step = planStep(schedule, schedule.progress, since, now());
-    if (step === undefined) return;
-    const { slot, dropsSlots, progress } = step;
-    const advanced = { ...schedule, progress, ...(dropsSlots && { lastMissedAt: now() }) };
-    // A slot has the same ID after a restore, so a worker that deduplicates by task ID runs it only once.
-    const taskId = slot === undefined ? undefined : deriveId(slot, getScheduleId(schedule));
-    let outcome;
-    if (slot === undefined || taskId === undefined || (await reader.find(taskId)) !== null) {
-      outcome = await committer.commit({ guards: [guard], operations: [putSchedule(advanced)], records: [] });
-    } else {
-      outcome = await writer.write(null, submit(taskId, this.#createSubmission(schedule, slot), now()), {
-        actor: `schedule ${schedule.name}`,
-        guards: [guard, notInMaintenance, { key: taskKey(taskId), target: "createRevision", revision: 0 }],
-        operations: [putSchedule({ ...advanced, lastSlot: slot, lastTaskId: taskId })],
-      });
-    }
-    if (!outcome.committed || !dropsSlots) return;
+    const { engine, metrics, log } = this.#deps;
+    const dropping = await engine.runCommand((queue) => this.#prepareStep(queue, id, since));
+    if (dropping === undefined) return;
     metrics.missSlots();
-    log.warn({ schedule: id, missed_slots: schedule.missedSlots }, "a schedule dropped missed slots");
+    log.warn({ schedule: id, missed_slots: dropping.missedSlots }, "a schedule dropped missed slots");
+  }
+
+  /** The command's result is the schedule, if the step has dropped slots. */
+  async #prepareStep(queue: QueueState, id: string, since: number): Promise<() => Schedule | undefined> {
+    const { schedules, submitter, now } = this.#deps;
+    const getCurrent = await schedules.load(queue, id);
+    const schedule = getCurrent();
+    if (schedule === null || schedule.paused) return () => undefined;
+    // Catching up is expensive, and would be repeated at each check while the queue is full.
+    submitter.assertCapacity(queue, 1);
+    const step = planStep(schedule, schedule.progress, since, now());
+    if (step === undefined) return () => undefined;
+    const { slot, dropsSlots, progress } = step;
+    // A slot has the same ID after a restore, so a worker that deduplicates by task ID runs it only once.
+    const task = slot === undefined ? undefined : { slot, id: deriveId(slot, getScheduleId(schedule)) };
+    if (task !== undefined) await queue.loadTask(task.id);
+    return () => {
+      // The next check reads it again.
+      if (getCurrent() !== schedule || queue.maintenance !== null) return undefined;
+      const advanced = { ...schedule, progress, ...(dropsSlots && { lastMissedAt: now() }) };
+      if (task === undefined || queue.find(task.id) !== null) queue.stage({ operations: [putSchedule(advanced)] });
+      else {
+        submitter.assertCapacity(queue, 1);
+        const transition = submit(task.id, this.#createSubmission(schedule, task.slot), now());
+        const operations = [putSchedule({ ...advanced, lastSlot: task.slot, lastTaskId: task.id })];
+        queue.write(null, transition, `schedule ${schedule.name}`, { operations });
+      }
+      return dropsSlots ? schedule : undefined;
+    };
   }
 
   /** The schedule was valid when it was stored, so limits that have been lowered since then do not stop it. */

@@ -68,7 +68,7 @@ export interface Queue extends QueuePolicy {
 export async function findQueue({ deps, request }: Call, name: string): Promise<Queue | undefined> {
   if (!queueNamePattern.test(name)) return undefined;
   resolveRequestedTypes(request, [name]);
-  const { queue } = (await deps.policies.read(name)).policy;
+  const { queue } = await deps.policies.read(name);
   return queue && { ...queue, name };
 }
 

@@ -112,7 +112,10 @@ async function waitOutElection(
       return await receive(elapsed);
     } catch (error) {
       failingSince ??= performance.now();
-      const isTransient = error instanceof StoreUnavailableError || error instanceof NoQuorumError;
+      const isTransient =
+        error instanceof StoreUnavailableError ||
+        error instanceof NoQuorumError ||
+        hasCode(error, "upgrade-in-progress");
       const limit = Math.min(maxElectionMilliseconds, deps.settings().maxWait / 2);
       if (!isTransient || performance.now() - failingSince > limit || request.signal.aborted) throw error;
       await delay(100);

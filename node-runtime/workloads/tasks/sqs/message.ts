@@ -2,7 +2,7 @@
 import { createHash, hash } from "node:crypto";
 import * as z from "zod";
 import { toJsonText } from "../../../common/json-text.ts";
-import type { LocatedTask } from "../layout.ts";
+import type { TaskState } from "../task.ts";
 import { getEnqueueTime, type Task } from "../task.ts";
 import type { Submission } from "../transitions.ts";
 import { accountId, formatQueueArn, missingParameter, parseInput, type Queue } from "./action.ts";
@@ -175,7 +175,7 @@ function readPayload({ message, payload }: Task): Payload {
 
 /** @param wanted the names of system attributes, and the names or patterns of message attributes */
 export function formatMessage(
-  located: LocatedTask,
+  located: TaskState,
   wanted: { system: readonly string[]; user: readonly string[] },
 ): object {
   const { task } = located;

@@ -7,8 +7,10 @@ import { DeferredStore } from "../../../store/deferred-store.ts";
 import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
 import type { ClusterNode } from "../../workload.ts";
 import { createTasksWorkload, type TasksWorkload } from "../index.ts";
-import { ledgerPrefix } from "../layout.ts";
-import { taskStatuses, type Task, type TaskStatus } from "../task.ts";
+import { getTaskIdFromKey, ledgerPrefix, maintenanceKey, ownerKey, taskPrefix } from "../layout.ts";
+import { type Ledger, readLedgers } from "../ledger.ts";
+import { TaskReader } from "../task-reader.ts";
+import { type TaskState, type TaskStatus, taskStatuses } from "../task.ts";
 
 export interface TestNode {
   readonly tasks: TasksWorkload;
@@ -30,12 +32,13 @@ export function createNode(
     tasks?: Record<string, unknown>;
     network?: object;
     now?: () => number;
-    outOfStep?: () => boolean;
+    isPassive?: () => boolean;
     term?: () => number;
+    leaderId?: () => string | null;
     otherNodes?: () => ClusterNode[];
   } = {},
 ): TestNode {
-  const { nodeId = "node-1", tasks = {}, now = Date.now, outOfStep = () => false, term = () => 1 } = options;
+  const { nodeId = "node-1", tasks = {}, now = Date.now, isPassive = () => false, term = () => 1 } = options;
   const config = testConfig(tasks, nodeId, options.network);
   const metrics = new Metrics("coordinator_");
   const log = pino({ level: "silent" });
@@ -47,7 +50,9 @@ export function createNode(
     metrics,
     log,
     now,
-    outOfStep,
+    isPassive,
+    peers: undefined,
+    leaderId: options.leaderId ?? (() => nodeId),
     deletionPause: new DeletionPause({ store, primaryStore: store, now }),
     term,
     localStore: { range: store.range.bind(store), watch: store.watch.bind(store), revisionShift: () => 0 },
@@ -57,18 +62,28 @@ export function createNode(
   return { tasks: createTasksWorkload(context), metrics };
 }
 
+export async function readAllTasks(store: Store): Promise<TaskState[]> {
+  const { entries } = await store.range({ prefix: taskPrefix, keysOnly: true });
+  const reader = new TaskReader(store);
+  return Promise.all(entries.map(({ key }) => reader.get(getTaskIdFromKey(key))));
+}
+
 /** Counts tasks by reading all of them. */
 export async function recount(store: Store): Promise<Record<TaskStatus, number>> {
   const counts = Object.fromEntries(taskStatuses.map((status) => [status, 0])) as Record<TaskStatus, number>;
-  const { entries } = await store.range({ prefix: "tasks/task/" });
-  for (const entry of entries) counts[(JSON.parse(entry.value) as Task).status] += 1;
+  for (const { task } of await readAllTasks(store)) counts[task.status] += 1;
   return counts;
 }
 
-/** Returns all keys except those of the ledgers and the log. */
+export async function sumLedgers({ store }: TasksWorkload): Promise<Ledger> {
+  return (await readLedgers(store)).sum;
+}
+
+/** Returns the keys that belong to tasks. */
 export async function indexKeys(store: Store): Promise<string[]> {
   const { entries } = await store.range({ prefix: "tasks/", keysOnly: true });
-  return entries.map(({ key }) => key).filter((key) => !key.startsWith(ledgerPrefix) && !key.startsWith("tasks/log/"));
+  const others = [ledgerPrefix, "tasks/log/", maintenanceKey, ownerKey];
+  return entries.map(({ key }) => key).filter((key) => !others.some((prefix) => key.startsWith(prefix)));
 }
 
 export interface ObservedRead {

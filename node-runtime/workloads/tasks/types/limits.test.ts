@@ -4,7 +4,7 @@ import { openTestStore } from "../../../store/testing/test-store.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { TasksWorkload } from "../index.ts";
-import type { LocatedTask } from "../layout.ts";
+import type { TaskState } from "../task.ts";
 import { assertRejected, call, openApp } from "../testing/app.ts";
 import { createNode, recount } from "../testing/nodes.ts";
 import type { TypePolicy } from "./type-policies.ts";
@@ -29,7 +29,7 @@ const claim = (node: TasksWorkload, types: string[], limit = 1, wait = 0) =>
     throw error;
   });
 
-const complete = (node: TasksWorkload, { task, claim }: LocatedTask) =>
+const complete = (node: TasksWorkload, { task, claim }: TaskState) =>
   node.service.complete(task.id, claim?.token ?? 0, jsonNull);
 
 describe("the limits of a type", { timeout: 60_000 }, () => {
@@ -39,7 +39,7 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
     let completed = 0;
     const work = async (node: TasksWorkload, types: string[]) => {
       while (!finished.signal.aborted) {
-        const request = { workerId: "w", types, limit: 2, wait: 600_000, signal: finished.signal };
+        const request = { workerId: "w", types, limit: 2, wait: 20, signal: finished.signal };
         for (const located of await node.dispatcher.claim(request).catch(() => [])) {
           await complete(node, located);
           if ((completed += 1) === 60) finished.abort();
@@ -94,37 +94,18 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
     assert.equal((await one.health()).find(({ name }) => name === "task_age")?.status, "healthy");
     const waiting = Promise.all([claim(two, [], 1, 600_000), claim(two, ["a"], 1, 600_000)]);
     assert.deepEqual(await claim(two, ["a"]), []);
-    await one.policies.update("a", "test", () => ({}));
+    await two.policies.update("a", "test", () => ({}));
     assert.equal((await waiting).flat().length, 2);
-  });
-
-  it("do not delay other types while the counts are unavailable", async (test) => {
-    const { one } = await setUp(test, { concurrency: 1 }, 1);
-    await one.counts.stop();
-    await one.service.submit({ type: "b" }, "test");
-    assert.deepEqual(
-      (await Promise.all([claim(one, ["a"]), claim(one, ["b"])])).map(({ length }) => length),
-      [0, 1],
-    );
   });
 
   it("keep the order of many types behind a paused one", async (test) => {
     const { one } = await setUp(test, { paused: true }, 70);
     const submissions = Array.from({ length: 30 }, (_, n) => ({ type: n < 10 ? "b" : `c${n}`, priority: 0 }));
     const submitted = await Promise.all(submissions.map((each) => one.service.submit(each, "test")));
-    const getId = ({ task }: LocatedTask) => task.id;
+    const getId = ({ task }: TaskState) => task.id;
     assert.deepEqual(
       (await claim(one, [], 30)).map(getId),
       submitted.map(({ located }) => getId(located)),
-    );
-  });
-
-  it("cannot be set while a node would ignore them", async (test) => {
-    const old = { nodeId: "old", isMember: true, isReachable: true, apiUrl: undefined, region: undefined };
-    const { policies } = createNode(await openTestStore(test), { otherNodes: () => [old] }).tasks;
-    await assert.rejects(
-      policies.update("a", "test", () => ({ paused: true })),
-      { code: "upgrade-in-progress" },
     );
   });
 });

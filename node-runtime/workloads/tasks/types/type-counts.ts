@@ -1,23 +1,30 @@
-/**
- * Counts the tasks of each type in memory, from a scan and a watch of the index keys, whose values are the types. Stored
- * counters would drift whenever a node of an earlier release changed a task.
- */
+/** Counts the tasks of each type on every node, from a scan and a watch of the index keys, whose values have the types. */
 import { EventEmitter, once } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import { StoreClosedError, StoreUnavailableError } from "../../../store/errors.ts";
-import type { WatchEvent } from "../../../store/store.ts";
+import type { Entry, WatchEvent } from "../../../store/store.ts";
 import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
 import type { TaskContext } from "../context.ts";
-import { duePrefix, getPrefixEnd, indexInterval, ledgerPrefix, policyPrefix, queuePrefix } from "../layout.ts";
+import {
+  claimPrefix,
+  duePrefix,
+  getIndexedType,
+  getPrefixEnd,
+  indexInterval,
+  ledgerPrefix,
+  queuePrefix,
+} from "../layout.ts";
 import { emptyLedger } from "../ledger.ts";
+import { decodeClaim } from "../task-codec.ts";
 import { type TaskStatus, taskStatuses } from "../task.ts";
 
 export type StatusCounts = Readonly<Record<TaskStatus, number>>;
 
-/** In scan order. Claims depend on the first two. */
+/** In scan order. Format 2 has the types of its running tasks in an index of their own. */
 const indexes: readonly (readonly [TaskStatus, string])[] = [
   ["running", duePrefix("expiry")],
+  ["running", claimPrefix],
   ["pending", queuePrefix],
   ["scheduled", duePrefix("retry")],
   ["failed", duePrefix("failed")],
@@ -34,19 +41,11 @@ interface ScanRange {
   readonly revision: number;
 }
 
-interface Events {
-  /** Tasks may have become claimable; one type for each. Without types, changes may have been missed. */
-  queued: [types?: readonly string[]];
-  /** A running task of this type has ended. */
-  freed: [type: string];
-  progress: [];
-}
-
-export class TypeCounts extends EventEmitter<Events> {
+export class TypeCounts extends EventEmitter<{ progress: [] }> {
   readonly #deps: Pick<TaskContext, "localStore" | "log" | "settings">;
   readonly #counts = new Map<string, Record<TaskStatus, number>>();
-  /** The statuses whose index has been read to its end. */
-  readonly #scanned = new Set<TaskStatus>();
+  /** How many indexes have been read to their end. */
+  #scanned = 0;
   #ranges: ScanRange[] = [];
   #pageRead: Promise<unknown> | undefined;
   #revision = 0;
@@ -71,13 +70,7 @@ export class TypeCounts extends EventEmitter<Events> {
 
   /** False until the first scan has ended. */
   get isComplete(): boolean {
-    return this.#scanned.size === indexes.length;
-  }
-
-  /** Like {@link current}, for callers that hold up others. Returns undefined instead of waiting for a scan or a slow watch. */
-  async peek(needed: TaskStatus): Promise<ReadonlyMap<string, StatusCounts> | undefined> {
-    this.start();
-    return this.#scanned.has(needed) ? this.current(needed, 1_000).catch(() => undefined) : undefined;
+    return this.#scanned === indexes.length;
   }
 
   /**
@@ -92,7 +85,7 @@ export class TypeCounts extends EventEmitter<Events> {
     timeout = this.#deps.settings().requestTimeout,
   ): Promise<ReadonlyMap<string, StatusCounts>> {
     this.start();
-    const isScanned = (): boolean => (needed === undefined ? this.isComplete : this.#scanned.has(needed));
+    const isScanned = (): boolean => this.#scanned > indexes.findLastIndex(([status]) => status === (needed ?? status));
     await this.#waitFor(isScanned, timeout);
     // Every change of a status writes a ledger.
     const { entries } = await this.#deps.localStore.range({ prefix: ledgerPrefix, keysOnly: true });
@@ -119,7 +112,6 @@ export class TypeCounts extends EventEmitter<Events> {
       const watch = this.#deps.localStore.watch({ ...indexInterval, previousValue: true, joined: true, signal });
       for await (const { revision, events } of watch) {
         // The first batch signals that the watch has started.
-        if (scan === undefined) this.emit("queued");
         scan ??= this.#scan(signal).catch((error: unknown) => {
           failed.abort(error);
         });
@@ -135,7 +127,7 @@ export class TypeCounts extends EventEmitter<Events> {
     } finally {
       failed.abort();
       await scan;
-      this.#scanned.clear();
+      this.#scanned = 0;
     }
   }
 
@@ -150,7 +142,7 @@ export class TypeCounts extends EventEmitter<Events> {
         this.#pageRead = reading;
         start = await reading.finally(() => (this.#pageRead = undefined));
       }
-      this.#scanned.add(status);
+      this.#scanned += 1;
       this.emit("progress");
     }
   }
@@ -158,7 +150,7 @@ export class TypeCounts extends EventEmitter<Events> {
   /** @returns the start of the next page */
   async #readPage(status: TaskStatus, start: string, end: string): Promise<string | undefined> {
     const { entries, more, revision } = await this.#deps.localStore.range({ start, end, limit: keysPerPage });
-    for (const { value } of entries) this.#add(value, status, 1);
+    for (const entry of entries) this.#add(entry, status, 1);
     const next = more ? `${entries.at(-1)?.key ?? ""}\u0000` : undefined;
     this.#ranges = this.#ranges.filter((range) => range.start !== start);
     this.#ranges.push({ start, end: next ?? end, revision });
@@ -167,29 +159,26 @@ export class TypeCounts extends EventEmitter<Events> {
   }
 
   #apply(revision: number, events: readonly WatchEvent[]): void {
-    const queued: string[] = [];
     for (const event of events) {
       const key = getEventKey(event);
-      if (key.startsWith(policyPrefix)) queued.push(key.slice(policyPrefix.length));
       const status = indexes.find(([, prefix]) => key.startsWith(prefix))?.[0];
       if (status === undefined) continue;
       // etcd omits a previous value that has been compacted. The error causes a new scan.
       if (event.previous === null && (event.type === "delete" || event.entry.version > 1))
         throw new Error(`the watch did not report the previous value of ${key}`);
-      if (status === "pending" && event.type === "put") queued.push(event.entry.value);
-      if (status === "running" && event.previous !== null) this.emit("freed", event.previous.value);
       const at = getEventRevision(event);
       if (this.#ranges.some((range) => at <= range.revision && key >= range.start && key < range.end)) continue;
-      if (event.previous !== null) this.#add(event.previous.value, status, -1);
-      if (event.type === "put") this.#add(event.entry.value, status, 1);
+      if (event.previous !== null) this.#add(event.previous, status, -1);
+      if (event.type === "put") this.#add(event.entry, status, 1);
     }
     this.#revision = revision;
     if (this.#ranges.length > 0) this.#ranges = this.#ranges.filter((range) => range.revision > revision);
     this.emit("progress");
-    if (queued.length > 0) this.emit("queued", queued);
   }
 
-  #add(type: string, status: TaskStatus, amount: 1 | -1): void {
+  #add(entry: Entry, status: TaskStatus, amount: 1 | -1): void {
+    const type = entry.key.startsWith(claimPrefix) ? decodeClaim(entry).type : getIndexedType(entry.value);
+    if (type === undefined) return;
     let counts = this.#counts.get(type);
     if (counts === undefined) this.#counts.set(type, (counts = { ...emptyLedger.counts }));
     counts[status] += amount;

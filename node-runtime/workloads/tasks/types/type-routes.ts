@@ -93,7 +93,7 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     },
     async ({ params: { type } }) => ({
       ...(await getStatistics(deps, type, (await counts.current()).get(type))),
-      ...formatLimits((await policies.read(type)).policy),
+      ...formatLimits(await policies.read(type)),
     }),
   );
   app.patch(

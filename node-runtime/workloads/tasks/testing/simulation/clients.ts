@@ -72,9 +72,7 @@ export class Clients {
     const wait = random.pick([0, 500]);
     const response = await this.#nodes.send(({ dispatcher }) => dispatcher.claim({ ...request, wait }));
     if (response.outcome !== "ok") return;
-    // A long poll also ends without a task if it keeps losing to other nodes.
-    if (response.value.length === 0 && wait === 0 && request.types[0] === "plain")
-      this.#assertNonePending(response.interval);
+    if (response.value.length === 0 && request.types[0] === "plain") this.#assertNonePending(response.interval);
     const working = response.value.map(({ task: { id }, claim }) => {
       assert.ok(claim !== null);
       assert.ok(!this.promised.has(`${id} ${claim.token}`), `task ${id} has two valid claims with one token`);

@@ -1,7 +1,8 @@
 /** The true states of all tasks, read from the store's commits. Only this file of the simulator knows the stored keys. */
 import type { SimulatedCluster } from "../../../../store/testing/simulated-store.ts";
 import { getEventKey } from "../../../../store/watcher.ts";
-import { claimKey, readLocated, taskKey, taskPrefix } from "../../layout.ts";
+import { claimKey, claimPrefix, getTaskIdFromKey, stateKey, statePrefix, taskKey, taskPrefix } from "../../layout.ts";
+import { decodeTask } from "../../task-codec.ts";
 import type { TaskState } from "../../task.ts";
 
 export interface TaskVersion extends TaskState {
@@ -17,22 +18,35 @@ export interface Interval {
 }
 
 export class TaskHistory {
-  /** In commit order. A heartbeat adds none. */
+  /** In commit order. A commit may contain several transitions of a task, and a heartbeat adds no version. */
   readonly versions: TaskVersion[] = [];
   readonly byId = new Map<string, TaskVersion[]>();
+  /** The versions whose commits have written the key of the submission. */
+  readonly submissions: TaskVersion[] = [];
   readonly deleted: string[] = [];
 
   constructor(cluster: SimulatedCluster) {
     cluster.on("commit", ({ revision, events }) => {
-      for (const key of events.map(getEventKey).filter((each) => each.startsWith(taskPrefix))) {
-        const id = key.slice(taskPrefix.length);
-        const entry = cluster.data.get(taskKey(id));
+      const keys = events.map(getEventKey);
+      const changed = keys.filter((key) =>
+        [taskPrefix, statePrefix, claimPrefix].some((prefix) => key.startsWith(prefix)),
+      );
+      for (const id of new Set(changed.map(getTaskIdFromKey))) {
+        const { data } = cluster;
+        const entry = data.get(taskKey(id));
         if (entry === null) {
           this.deleted.push(id);
           continue;
         }
-        const { task, claim } = readLocated(entry, cluster.data.get(claimKey(id)));
+        const { task, claim } = decodeTask(id, {
+          claim: data.get(claimKey(id)),
+          state: data.get(stateKey(id)),
+          task: entry,
+        });
         const version = { task, claim, revision, at: cluster.simulation.now };
+        if (keys.includes(taskKey(id))) this.submissions.push(version);
+        const before = this.of(id).at(-1)?.claim;
+        if (claim !== null && claim.token === before?.token && claim.claimedAt === before.claimedAt) continue;
         this.versions.push(version);
         this.byId.set(id, [...this.of(id), version]);
       }

@@ -1,39 +1,23 @@
 /** What must be true of the whole history of a simulation. Pure. */
 import assert from "node:assert/strict";
-import { formatTime, type TaskStatus } from "../../task.ts";
+import { formatTime, isFinal } from "../../task.ts";
 import type { Clients } from "./clients.ts";
 import type { TaskHistory, TaskVersion } from "./history.ts";
 import { maxSkewMilliseconds } from "./nodes.ts";
 
-/** The simulated clients retry no finished task. */
-const nextStatuses: Record<TaskStatus, readonly TaskStatus[]> = {
-  scheduled: ["pending", "cancelled"],
-  pending: ["running", "cancelled"],
-  running: ["pending", "scheduled", "completed", "failed", "cancelled"],
-  completed: [],
-  failed: [],
-  cancelled: [],
-};
-
 export function checkTasks(history: TaskHistory, { rejected, promised }: Clients): void {
   assert.deepEqual(history.deleted, [], "tasks are lost");
   for (const [id, versions] of history.byId) {
-    for (const [index, { task, at }] of versions.entries()) {
+    for (const [index, { task, claim, at }] of versions.entries()) {
       const applied = [task.payload, task.result].find((text) => rejected.has(text));
       assert.equal(applied, undefined, `false response: a rejected request has changed task ${id}`);
       const before = versions[index - 1];
       if (before === undefined) continue;
-      assert.ok(before.claim === null || task.status !== "running", `task ${id} has two valid claims`);
-      assert.ok(
-        nextStatuses[before.task.status].includes(task.status),
-        `task ${id} went from ${before.task.status} to ${task.status}`,
-      );
+      // The simulated clients retry no finished task.
+      assert.ok(!isFinal(before.task.status), `task ${id} went from ${before.task.status} to ${task.status}`);
       if (before.claim === null) continue;
-      assert.equal(
-        task.endedClaim?.token,
-        before.claim.token,
-        `task ${id} has two valid claims: an old one ended the new one`,
-      );
+      assert.equal(task.endedClaim?.token, before.claim.token, `task ${id} has two valid claims`);
+      assert.ok(claim === null || claim.token > before.claim.token, `task ${id} has two valid claims with one token`);
       const validUntil = task.endedClaim.outcome === "expire" ? (promised.get(`${id} ${before.claim.token}`) ?? 0) : 0;
       assert.ok(at + maxSkewMilliseconds >= validUntil, `task ${id} has two valid claims: one expired early`);
     }
@@ -72,8 +56,7 @@ export function checkRate(
 
 /** @param slots must all have fired. Later ones may have. */
 export function checkSlots(history: TaskHistory, slots: readonly number[]): void {
-  const submissions = history.versions.filter(({ task }) => task.attempts === 0 && task.endedClaim === null);
-  const bySlot = Map.groupBy(submissions, ({ task }) => task.labels["slot"]);
+  const bySlot = Map.groupBy(history.submissions, ({ task }) => task.labels["slot"]);
   for (const slot of slots.map((time) => formatTime(time) ?? "")) {
     const count = bySlot.get(slot)?.length ?? 0;
     assert.equal(count, 1, `slot ${slot} has fired ${count} times`);

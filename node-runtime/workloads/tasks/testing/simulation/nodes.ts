@@ -28,12 +28,14 @@ export class SimulatedNodes {
   readonly ids: readonly string[];
   readonly #cluster: SimulatedCluster;
   readonly #wrapStore: (store: Store) => Store;
+  readonly #misroutedShare: number;
   readonly #running = new Map<string, Process>();
 
   constructor(cluster: SimulatedCluster, count: number, wrapStore: (store: Store) => Store) {
     this.ids = Array.from({ length: count }, (_, index) => `node-${index + 1}`);
     this.#cluster = cluster;
     this.#wrapStore = wrapStore;
+    this.#misroutedShare = cluster.simulation.random.pick([0, 0.05, 0.3, 1]);
   }
 
   /** Crashes the node if it runs, and starts it until that succeeds. */
@@ -52,6 +54,7 @@ export class SimulatedNodes {
         tasks: options,
         now: () => simulation.now + skew,
         term: () => cluster.term,
+        leaderId: () => (cluster.hasQuorum ? (this.ids[cluster.term % this.ids.length] ?? null) : null),
         otherNodes: () =>
           peers.map((id) => ({
             nodeId: id,
@@ -72,13 +75,15 @@ export class SimulatedNodes {
   }
 
   /**
-   * Sends a request to any node.
+   * Sends a request to any node. That node forwards it to the owner, or fails to and serves it itself.
    * @throws if the node fails with an internal error
    */
   async send<Value>(request: (tasks: TasksWorkload) => Promise<Value>): Promise<Response<Value>> {
     const { simulation, data } = this.#cluster;
     await simulation.sleep(simulation.random.below(20));
-    const node = this.#running.get(simulation.random.pick(this.ids));
+    const first = this.#running.get(simulation.random.pick(this.ids));
+    const owner = this.#running.get(first?.tasks.ownership.remote?.nodeId ?? "");
+    const node = owner === undefined || simulation.chance(this.#misroutedShare) ? first : owner;
     if (node === undefined) return { outcome: "unknown" };
     const from = data.revision;
     const responding = request(node.tasks).then(

@@ -6,6 +6,7 @@ import type { Store } from "../../../../store/store.ts";
 import { SimulatedCluster } from "../../../../store/testing/simulated-store.ts";
 import type { TasksWorkload } from "../../index.ts";
 import { isFinal, taskStatuses } from "../../task.ts";
+import { sumLedgers } from "../nodes.ts";
 import { Clients } from "./clients.ts";
 import { TaskHistory } from "./history.ts";
 import { checkConcurrency, checkRate, checkSlots, checkTasks } from "./invariants.ts";
@@ -107,7 +108,7 @@ class Scenario {
   }
 
   async #checkCounts(): Promise<void> {
-    const { value, interval } = await this.#require(({ ledgers }) => ledgers.sum());
+    const { value, interval } = await this.#require(sumLedgers);
     if (interval.from !== interval.to) return this.#checkCounts();
     for (const status of taskStatuses) {
       const { length } = this.history.latest.filter(({ task }) => task.status === status);

@@ -1,0 +1,117 @@
+/** Passes clients' requests to another node, and returns its responses. That node checks the client's credential again. */
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
+import type { FastifyReply, FastifyRequest } from "fastify";
+import { request as send } from "../common/connections.ts";
+import { describeRequestError } from "../common/http-client-helpers.ts";
+import { hasSigV4 } from "../http/access/sigv4.ts";
+import { getClientOrigin, originHeader } from "../http/client-origin.ts";
+import { createClientSignal } from "../http/deadlines.ts";
+import { requestIdHeader } from "../http/request.ts";
+import { StoreUnavailableError } from "../store/errors.ts";
+import type { ClusterNode, PeerTransport, WorkloadContext } from "../workloads/workload.ts";
+import { PeerAgent } from "./peer-auth/peer-agent.ts";
+import { forwardingHeader } from "./peer-auth/peer-authenticator.ts";
+
+/** They describe one connection, or this node has already checked them. */
+const unforwardedHeaders = new Set([
+  "connection",
+  "content-length",
+  "date",
+  "expect",
+  "forwarded",
+  "host",
+  "keep-alive",
+  "origin",
+  "te",
+  "transfer-encoding",
+  "upgrade",
+  "via",
+  "x-forwarded-for",
+  "x-forwarded-host",
+  "x-forwarded-proto",
+]);
+
+/** The other node has not begun to work on the request. */
+const unservedCodes = new Set(["not-ready", "shutting-down"]);
+
+/** How long the requests to a node that no longer gets any may take. It may be hung or partitioned. */
+const abandonMilliseconds = 2_000;
+
+/** A long poll holds its connection, and the client's own request limits the duration. */
+const agentOptions = { failoverMilliseconds: 1_000, connections: null, headersTimeout: 0 };
+
+export class RequestForwarder {
+  readonly #peers: PeerTransport;
+  readonly #config: WorkloadContext["config"];
+  #agent = new PeerAgent(agentOptions);
+
+  constructor(peers: PeerTransport, config: WorkloadContext["config"]) {
+    this.#peers = peers;
+    this.#config = config;
+  }
+
+  /**
+   * @param request of a route that is `forwarded`, with its body parsed
+   * @returns false if the request may be served elsewhere: it has had no effect, or it is a long poll
+   * @throws StoreUnavailableError if the response was lost
+   */
+  async forward(request: FastifyRequest, reply: FastifyReply, { nodeId, apiUrl }: ClusterNode): Promise<boolean> {
+    if (apiUrl === undefined) return false;
+    const { waits, untimed } = request.routeOptions.config;
+    const options = {
+      method: request.method,
+      headers: this.#createHeaders(request),
+      body: Buffer.isBuffer(request.body) ? request.body : (request.rawBody ?? null),
+      signal: waits === true || untimed === true ? createClientSignal(reply) : null,
+      // The certificate must match the node's address, whatever the Host header says.
+      servername: "",
+    };
+    try {
+      const dispatcher = await this.#agent.get(this.#peers.tls, this.#config().network);
+      const { statusCode, headers, body } = await send(apiUrl + request.originalUrl, { ...options, dispatcher });
+      const bytes = Buffer.from(await body.arrayBuffer());
+      if (statusCode === 503 && unservedCodes.has(parseProblem(parseJson(bytes.toString())).code ?? "")) return false;
+      void reply.code(statusCode).headers(filterHeaders(headers)).send(bytes);
+      return true;
+    } catch (error) {
+      if (waits === true || isConnectError(error)) return false;
+      const cause = describeRequestError(error);
+      throw new StoreUnavailableError(`${nodeId} did not respond to the forwarded request: ${cause}`, "unknown");
+    }
+  }
+
+  /** Call it when requests start to go to another node. */
+  abandon(): void {
+    const previous = this.#agent;
+    this.#agent = new PeerAgent(agentOptions);
+    setTimeout(() => void previous.destroy(), abandonMilliseconds).unref();
+  }
+
+  #createHeaders(request: FastifyRequest): Record<string, string> {
+    // An AWS signature covers these headers. Without authentication, a node accepts only its own names as the host.
+    const { host = "", date } = request.headers;
+    const signed = request.holder !== null && hasSigV4(request) && { host, ...(date !== undefined && { date }) };
+    return {
+      ...filterHeaders(request.headers),
+      ...signed,
+      [originHeader]: getClientOrigin(request),
+      [requestIdHeader]: request.id,
+      [forwardingHeader]: this.#peers.signForwarding(request),
+    };
+  }
+}
+
+function filterHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): Record<string, string> {
+  const kept: Record<string, string> = {};
+  for (const [name, value] of Object.entries(headers))
+    if (value !== undefined && !unforwardedHeaders.has(name)) kept[name] = String(value);
+  return kept;
+}
+
+/** No byte of the request has been sent. */
+function isConnectError(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isConnectError);
+  const { code = "", syscall } = error as NodeJS.ErrnoException;
+  return syscall === "connect" || syscall === "getaddrinfo" || /^UND_ERR_CONNECT_TIMEOUT$|CERT|^ERR_TLS/.test(code);
+}
