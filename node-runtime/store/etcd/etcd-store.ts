@@ -65,9 +65,9 @@ export class EtcdStore implements Store {
     this.#components = components;
   }
 
-  /** Whether reads are served from memory. False while the data exceeds `cacheBytes`. */
+  /** Whether all reads are served from memory. False while a prefix is evicted. */
   get cached(): boolean {
-    return this.#components.feed.cache !== null;
+    return this.#components.feed.cache.isComplete;
   }
 
   async get(key: string, { consistency = "linearizable" }: ReadOptions = {}): Promise<Entry | null> {
@@ -214,7 +214,7 @@ export interface EtcdStoreOptions {
   /** The client and the monitor stay open when the store closes. */
   readonly client: EtcdClient;
   readonly monitor: MemberMonitor;
-  /** Reads are served from memory while all keys and values, plus overhead, fit into this size. 0 disables the cache. */
+  /** Size limit of the read cache: keys and values, plus overhead. Above it, the largest prefixes are evicted. 0 disables the cache. */
   readonly cacheBytes: number;
   /** Maximum client transactions per etcd transaction, 1 to 128. */
   readonly maximumBatch: number;

@@ -1,9 +1,12 @@
 /** Follows all changes through a single etcd watch and maintains the cache. */
+import { setTimeout as pause } from "node:timers/promises";
 import { StoreClosedError } from "../errors.ts";
-import type { Entry, WatchEvent } from "../store.ts";
+import { getPrefixEnd, toKeyInterval } from "../keys.ts";
+import type { WatchEvent } from "../store.ts";
+import { getEventKey } from "../watcher.ts";
 import { Cache, entryBytes } from "./cache.ts";
 import type { EtcdClient } from "./client.ts";
-import { allKeys, toEntry } from "./convert.ts";
+import { allKeys, toEntry, toKeyBytes } from "./convert.ts";
 import type { EtcdContext } from "./health.ts";
 import { RecentRevisions, type RevisionEvents } from "./revisions.ts";
 import { Backoff, WatchCall } from "./watch-call.ts";
@@ -13,59 +16,52 @@ const pageBytes = 1024 * 1024;
 const firstPageKeys = 64;
 const maximumPageKeys = 4096;
 
-/** All keys at one revision. `entries` is null if they exceed the size limit. */
-interface KeySnapshot {
-  readonly revision: number;
-  readonly keys: number;
-  readonly entries: readonly Entry[] | null;
-}
-
 /**
- * Counts the endpoint's keys without loading them. Works without a leader.
- * @throws GrpcError
- */
-async function countAll(client: EtcdClient): Promise<KeySnapshot> {
-  const { header, count } = await client.range({ ...allKeys, count_only: true, serializable: true });
-  return { revision: Number(header.revision), keys: Number(count), entries: null };
-}
-
-/**
- * Reads all of the endpoint's keys in pages, at one revision. Works without a leader.
+ * Reads the keys of a prefix in pages, at the cache's revision, and skips what the cache evicts. Works without a leader.
  * @throws GrpcError, also if the revision is compacted meanwhile, in which case start over
  */
-async function loadAll(client: EtcdClient, maximumBytes: number): Promise<KeySnapshot> {
-  if (maximumBytes === 0) return countAll(client);
-  const entries: Entry[] = [];
-  let revision = 0;
-  let keys = 0;
-  let bytes = 0;
+async function loadPrefix(client: EtcdClient, cache: Cache, prefix: string): Promise<void> {
+  const { revision } = cache;
+  let range = toKeyBytes(toKeyInterval({ prefix }));
   let limit = firstPageKeys;
-  for (let key = allKeys.key; ;) {
-    const page = await client.range({ key, range_end: allKeys.range_end, limit, revision, serializable: true });
-    if (revision === 0) {
-      revision = Number(page.header.revision);
-      keys = Number(page.count);
-    }
-    for (const kv of page.kvs) {
-      const entry = toEntry(kv);
-      bytes += entryBytes(entry);
-      entries.push(entry);
-    }
-    if (bytes > maximumBytes) return { revision, keys, entries: null };
+  while (cache.findEvictedPrefix(prefix) === undefined) {
+    const page = await client.range({ ...range, limit, revision, serializable: true });
+    const entries = page.kvs.map(toEntry);
+    cache.load(entries);
+    cache.enforceLimit();
     const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return { revision, keys, entries };
-    limit = Math.max(1, Math.min(maximumPageKeys, Math.round((pageBytes * entries.length) / bytes)));
-    key = Buffer.concat([last.key, Buffer.from([0])]);
+    if (!page.more || last === undefined) return;
+    const evicted = cache.findEvictedPrefix(last.key.toString());
+    if (evicted === undefined) {
+      const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+      limit = Math.max(1, Math.min(maximumPageKeys, 2 * limit, Math.round((pageBytes * entries.length) / bytes)));
+      range = { ...range, key: Buffer.concat([last.key, Buffer.from([0])]) };
+    } else {
+      // Only the empty prefix has no end, and its eviction ends the loop.
+      range = { ...range, key: Buffer.from(getPrefixEnd(evicted) ?? "") };
+      limit = firstPageKeys;
+    }
   }
 }
 
-/** A dropped cache is restored when the data is smaller than this fraction of the cache limit. */
-const cacheRestoreFraction = 0.75;
-/** Interval between attempts to restore the cache if the data size is unknown. */
-const cacheRestoreMilliseconds = 300_000;
+interface KeySnapshot {
+  readonly cache: Cache;
+  /** Number of live keys, including the evicted ones. */
+  readonly keys: number;
+}
 
-/** Buffer size for recent revisions. Restoring the cache needs all revisions that arrived while it was loading. */
-const recentBytes = { withCache: 1024 * 1024, withoutCache: 4 * 1024 * 1024 };
+/** @throws GrpcError */
+async function loadAll({ client, cacheBytes }: ChangeFeedOptions): Promise<KeySnapshot> {
+  const { header, count } = await client.range({ ...allKeys, count_only: true, serializable: true });
+  const cache = new Cache(Number(header.revision), cacheBytes);
+  await loadPrefix(client, cache, "");
+  return { cache, keys: Number(count) };
+}
+
+/** Delay after a failed attempt to restore an evicted prefix. */
+const restoreRetryMilliseconds = 10_000;
+/** Buffer size for recent revisions. */
+const recentBytes = 1024 * 1024;
 
 interface ChangeFeedOptions extends EtcdContext {
   readonly cacheBytes: number;
@@ -81,16 +77,15 @@ interface ChangeFeedListener {
 export class ChangeFeed {
   readonly recent: RecentRevisions;
   readonly #options: ChangeFeedOptions;
-  /** Null while the data exceeds the cache limit. */
-  #cache: Cache | null;
-  /** Total data size while there is no cache, if known. */
-  #bytes: number | null = null;
-  #tail: number;
+  /** Always at the tail. */
+  #cache: Cache;
   #keys: number;
   #call: WatchCall | undefined;
   #retry: NodeJS.Timeout | undefined;
-  #restoreTimer: NodeJS.Timeout | undefined;
-  #loading = false;
+  /** Whether the watch requests previous entries from etcd, which it must while a prefix is evicted. */
+  #requestsPrevious = false;
+  /** The prefix that is being restored, and its events since the load began. */
+  #restoring: { readonly prefix: string; readonly events: WatchEvent[] } | undefined;
   #resyncing = false;
   readonly #backoff = new Backoff();
   #waiting: { revision: number; reached: PromiseWithResolvers<void> }[] = [];
@@ -98,33 +93,31 @@ export class ChangeFeed {
   #closed = false;
   readonly #unsubscribe: () => void;
 
-  private constructor(options: ChangeFeedOptions, { revision, keys, entries }: KeySnapshot) {
+  private constructor(options: ChangeFeedOptions, { cache, keys }: KeySnapshot) {
     this.#options = options;
-    this.#cache = entries === null ? null : new Cache(revision, entries);
-    this.#tail = revision;
+    this.#cache = cache;
     this.#keys = keys;
-    this.recent = new RecentRevisions(revision);
+    this.recent = new RecentRevisions(cache.revision);
     this.#unsubscribe = options.leadership.subscribe({
       changed: () => {
         if (this.#retry !== undefined) this.#connect();
       },
     });
     this.#connect();
-    this.#scheduleCacheRestore();
   }
 
   /** @throws GrpcError if the endpoint cannot be read */
   static async open(options: ChangeFeedOptions): Promise<ChangeFeed> {
-    return new ChangeFeed(options, await loadAll(options.client, options.cacheBytes));
+    return new ChangeFeed(options, await loadAll(options));
   }
 
-  get cache(): Cache | null {
+  get cache(): Cache {
     return this.#cache;
   }
 
   /** The latest published revision. */
   get tail(): number {
-    return this.#tail;
+    return this.#cache.revision;
   }
 
   /** Number of live keys at the tail. Counted here, because etcd would scan all keys for each probe. */
@@ -138,7 +131,7 @@ export class ChangeFeed {
   }
 
   async waitForRevision(revision: number): Promise<void> {
-    if (revision <= this.#tail) return;
+    if (revision <= this.tail) return;
     if (this.#closed) throw new StoreClosedError();
     const reached = Promise.withResolvers<undefined>();
     this.#waiting.push({ revision, reached: reached as PromiseWithResolvers<void> });
@@ -150,7 +143,6 @@ export class ChangeFeed {
     this.#unsubscribe();
     this.#call?.close();
     clearTimeout(this.#retry);
-    clearTimeout(this.#restoreTimer);
     for (const { reached } of this.#waiting.splice(0)) reached.reject(new StoreClosedError());
   }
 
@@ -158,14 +150,16 @@ export class ChangeFeed {
     clearTimeout(this.#retry);
     this.#retry = undefined;
     this.#call?.close();
-    const request = { ...allKeys, start_revision: this.#tail + 1, prev_kv: this.#cache === null };
+    this.#requestsPrevious = !this.#cache.isComplete;
+    const request = { ...allKeys, start_revision: this.tail + 1, prev_kv: this.#requestsPrevious };
     this.#call = new WatchCall(this.#options.client, request, {
       created: () => {
         this.#backoff.reset();
+        this.#resizeCache();
       },
       revisions: (revisions) => {
         for (const item of revisions) this.#publish(item);
-        this.#enforceCacheLimit();
+        this.#resizeCache();
       },
       compacted: () => {
         void this.#resync();
@@ -181,78 +175,51 @@ export class ChangeFeed {
   }
 
   #publish({ revision, events }: RevisionEvents): void {
-    if (revision <= this.#tail) return;
+    if (revision <= this.tail) return;
     for (const event of events) {
       if (event.type === "delete") this.#keys -= 1;
       else if (event.entry.version === 1) this.#keys += 1;
+      if (this.#restoring && getEventKey(event).startsWith(this.#restoring.prefix)) this.#restoring.events.push(event);
     }
-    const cache = this.#cache;
-    const known = cache !== null && revision > cache.revision ? cache.apply(revision, events) : events;
-    if (cache === null) this.#countBytes(known);
-    const item = { revision, events: known };
-    this.recent.push(item, cache === null ? recentBytes.withoutCache : recentBytes.withCache);
-    this.#advance(revision);
+    const item = { revision, events: this.#cache.apply(revision, events) };
+    this.recent.push(item, recentBytes);
+    this.#releaseWaiters(revision);
     this.#listener?.publish(item);
   }
 
-  #advance(revision: number): void {
-    this.#tail = revision;
+  #releaseWaiters(revision: number): void {
     if (this.#waiting.length === 0) return;
     const reached = this.#waiting.filter((item) => item.revision <= revision);
     this.#waiting = this.#waiting.filter((item) => item.revision > revision);
     for (const item of reached) item.reached.resolve();
   }
 
-  #countBytes(events: readonly WatchEvent[]): void {
-    for (const event of events) {
-      if (this.#bytes === null) return;
-      if (event.type === "put") this.#bytes += entryBytes(event.entry);
-      if (event.previous !== null) this.#bytes -= entryBytes(event.previous);
-      else if (event.type === "delete" || event.entry.version > 1) this.#bytes = null;
-    }
+  /** Evicts prefixes if the cache has grown too large, and restores one that fits again. */
+  #resizeCache(): void {
+    if (this.#closed || this.#resyncing) return;
+    this.#cache.enforceLimit();
+    const needsPrevious = !this.#cache.isComplete;
+    if (needsPrevious !== this.#requestsPrevious) this.#connect();
+    const prefix = this.#restoring === undefined ? this.#cache.findRestorablePrefix() : undefined;
+    if (prefix !== undefined) void this.#restore(prefix);
   }
 
-  /** Drops the cache if it has grown too large, and restores it when the data fits again. */
-  #enforceCacheLimit(): void {
-    const { cacheBytes } = this.#options;
-    if (this.#cache !== null && this.#cache.bytes > cacheBytes) {
-      this.#bytes = this.#cache.bytes;
-      this.#cache = null;
-      // Without the cache, etcd has to supply the previous entries.
-      this.#connect();
-      this.#scheduleCacheRestore();
-    } else if (this.#cache === null && this.#bytes !== null && this.#bytes < cacheBytes * cacheRestoreFraction) {
-      void this.#restoreCache();
-    }
-  }
-
-  #scheduleCacheRestore(): void {
-    if (this.#cache !== null || this.#options.cacheBytes === 0) return;
-    clearTimeout(this.#restoreTimer);
-    this.#restoreTimer = setTimeout(() => {
-      if (this.#bytes === null) void this.#restoreCache();
-      else this.#scheduleCacheRestore();
-    }, cacheRestoreMilliseconds);
-    this.#restoreTimer.unref();
-  }
-
-  async #restoreCache(): Promise<void> {
-    if (this.#loading) return;
-    this.#loading = true;
+  async #restore(prefix: string): Promise<void> {
+    const cache = this.#cache;
+    const events: WatchEvent[] = [];
+    this.#restoring = { prefix, events };
     try {
-      const { revision, entries } = await loadAll(this.#options.client, this.#options.cacheBytes);
-      const since = this.recent.since(revision + 1);
-      if (entries === null || since === null || this.#closed || this.#resyncing || this.#cache !== null) return;
-      const cache = new Cache(revision, entries);
-      for (const item of since) cache.apply(item.revision, item.events);
-      this.#cache = cache;
-      this.#connect();
+      const loaded = new Cache(cache.revision, cache.freeBytes);
+      await loadPrefix(this.#options.client, loaded, prefix);
+      loaded.apply(cache.revision, events);
+      // If a resync has replaced the cache meanwhile, this changes only the discarded one.
+      cache.restore(prefix, loaded);
     } catch (error) {
       this.#options.failed(error);
-    } finally {
-      this.#loading = false;
-      this.#scheduleCacheRestore();
+      await pause(restoreRetryMilliseconds, undefined, { ref: false });
     }
+    this.#restoring = undefined;
+    this.#resizeCache();
   }
 
   /** Reloads all keys after revisions were compacted before delivery. The old data serves stale reads meanwhile. */
@@ -261,29 +228,26 @@ export class ChangeFeed {
     const loaded = await this.#reload();
     this.#resyncing = false;
     if (loaded === null) return;
-    this.#cache = loaded.entries === null ? null : new Cache(loaded.revision, loaded.entries);
-    this.#bytes = null;
+    this.#cache = loaded.cache;
     this.#keys = loaded.keys;
-    this.recent.reset(loaded.revision);
-    this.#listener?.missed(loaded.revision);
-    this.#advance(loaded.revision);
+    this.recent.reset(this.tail);
+    this.#listener?.missed(this.tail);
+    this.#releaseWaiters(this.tail);
     this.#connect();
-    this.#scheduleCacheRestore();
   }
 
   /** @returns null if the feed was closed */
   async #reload(): Promise<KeySnapshot | null> {
-    const { client, cacheBytes } = this.#options;
     for (;;) {
       if (this.#isClosed()) return null;
       try {
-        const loaded = await loadAll(client, this.#cache === null ? 0 : cacheBytes);
+        const loaded = await loadAll(this.#options);
         // Another endpoint may lag behind the revision that was already served.
-        if (loaded.revision >= this.#tail) return this.#isClosed() ? null : loaded;
+        if (loaded.cache.revision >= this.tail) return this.#isClosed() ? null : loaded;
       } catch (error) {
         this.#options.failed(error);
       }
-      await new Promise<void>((resolve) => setTimeout(resolve, this.#backoff.next()).unref());
+      await pause(this.#backoff.next(), undefined, { ref: false });
     }
   }
 

@@ -11,10 +11,8 @@ const createEntry = (key: string) => ({ key, value: key, createRevision: 1, modR
 
 /** Simulates etcd and counts the keys that it would scan. */
 function start(size: number) {
-  const state = new Cache(
-    1,
-    Array.from({ length: size }, (_, index) => createEntry(formatKey(index))),
-  );
+  const state = new Cache(1, Infinity);
+  state.load(Array.from({ length: size }, (_, index) => createEntry(formatKey(index))));
   const pages = new RangePager();
   let scanned = 0;
   let calls = 0;

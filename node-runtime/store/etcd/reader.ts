@@ -1,6 +1,7 @@
-/** Linearizable reads, served from the cache if there is one. */
+/** Linearizable reads, served from the cache if it covers their keys. */
 import { setTimeout as pause } from "node:timers/promises";
 import { InFlightList, type InFlightEntry } from "../../common/in-flight.ts";
+import { withTimeout } from "../../common/phases.ts";
 import { toKeyInterval } from "../keys.ts";
 import type { Consistency, Entry, KeySelection, RangeResult, RangeShape } from "../store.ts";
 import { absentKey, toEntry, toRangeEntries, toRangeRequest } from "./convert.ts";
@@ -15,6 +16,8 @@ import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 const maxInFlightBarriers = 1;
 /** Retry delay for a barrier that failed although there is a leader. */
 const retryMilliseconds = 20;
+/** Maximum time that a stale read waits for the cache to catch up with an earlier read from etcd. */
+const catchUpMilliseconds = 250;
 
 /** Reads that wait for the same barrier. */
 interface ReadGroup {
@@ -158,31 +161,44 @@ interface ReaderOptions extends EtcdContext {
   readonly barrier: ReadBarrier;
 }
 
-/** Reads from the cache if there is one, otherwise from etcd. */
+/**
+ * Reads from the cache if it covers the keys, otherwise from etcd. Reads are monotonic across both: each sees at least the
+ * revision that had been served when it began. Concurrent reads from etcd therefore do not push it out of the cache.
+ */
 export class Reader {
   readonly #options: ReaderOptions;
   readonly #pager = new RangePager();
-  /** The latest revision served to a stale read. */
+  /** The latest revision served to any read. */
   #servedRevision = 0;
+  /** The wait that all stale reads for this revision share. */
+  #catchUp = { revision: 0, ended: Promise.resolve() };
 
   constructor(options: ReaderOptions) {
     this.#options = options;
   }
 
   async get(key: string, consistency: Consistency): Promise<Entry | null> {
-    if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.wait();
-    const { cache } = this.#options.feed;
-    if (cache !== null && this.#tryAdvanceRevision(cache.revision)) return cache.get(key);
+    const { feed } = this.#options;
+    const isCached = (): boolean => feed.cache.findEvictedPrefix(key) === undefined;
+    const minimum = this.#servedRevision;
+    if (isCached()) {
+      await this.#waitForCache(consistency, minimum);
+      if (isCached() && this.#tryServe(feed.tail, minimum)) return feed.cache.get(key);
+    }
     const response = await this.#fetchRange({ key }, consistency);
     const found = response.kvs[0];
     return found === undefined ? null : toEntry(found);
   }
 
   async range(selection: KeySelection, shape: RangeShape, consistency: Consistency): Promise<RangeResult> {
-    if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.wait();
-    const { cache } = this.#options.feed;
-    if (cache !== null && this.#tryAdvanceRevision(cache.revision)) return cache.range(toKeyInterval(selection), shape);
-    return this.#pager.read(toKeyInterval(selection), shape, async ({ start, end }, pageShape) => {
+    const { feed } = this.#options;
+    const interval = toKeyInterval(selection);
+    const minimum = this.#servedRevision;
+    if (feed.cache.covers(interval)) {
+      await this.#waitForCache(consistency, minimum);
+      if (feed.cache.covers(interval) && this.#tryServe(feed.tail, minimum)) return feed.cache.range(interval, shape);
+    }
+    return this.#pager.read(interval, shape, async ({ start, end }, pageShape) => {
       const response = await this.#fetchRange(
         toRangeRequest(end === null ? { start } : { start, end }, pageShape),
         consistency,
@@ -192,17 +208,30 @@ export class Reader {
     });
   }
 
-  /** Keeps reads monotonic, whether they come from the cache or from etcd. */
-  #tryAdvanceRevision(revision: number): boolean {
-    if (revision < this.#servedRevision) return false;
-    this.#servedRevision = revision;
+  /** Under write load, a read from etcd is usually ahead of the feed, but only briefly. */
+  #waitForCache(consistency: Consistency, revision: number): Promise<unknown> | undefined {
+    const { barrier, feed } = this.#options;
+    if (consistency === "linearizable") return barrier.wait();
+    if (revision <= feed.tail) return undefined;
+    if (this.#catchUp.revision !== revision) {
+      const ended = withTimeout(feed.waitForRevision(revision), catchUpMilliseconds).catch(() => undefined);
+      this.#catchUp = { revision, ended };
+    }
+    return this.#catchUp.ended;
+  }
+
+  /** Records a revision as served, unless it is older than `minimum`. */
+  #tryServe(revision: number, minimum: number): boolean {
+    if (revision < minimum) return false;
+    this.#servedRevision = Math.max(this.#servedRevision, revision);
     return true;
   }
 
   async #fetchRange(request: RangeRequest, consistency: Consistency): Promise<RangeResponse> {
     if (consistency === "stale") {
+      const minimum = this.#servedRevision;
       const response = await this.#range({ ...request, serializable: true });
-      if (this.#tryAdvanceRevision(Number(response.header.revision))) return response;
+      if (this.#tryServe(Number(response.header.revision), minimum)) return response;
       // This endpoint lags behind an endpoint that was read earlier.
     }
     this.#options.leadership.assertAvailable();

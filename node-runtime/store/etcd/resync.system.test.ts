@@ -124,7 +124,7 @@ for (const cacheBytes of [64 * 1024 * 1024, 0]) {
   );
 }
 
-test("drops the cache if the data is too large and restores it when the data fits", { timeout }, async (t) => {
+test("evicts a prefix that is too large and restores it when it fits", { timeout }, async (t) => {
   const { opened, direct } = await openStorePair(t, { cacheBytes: 200_000 });
   const { store } = opened;
   const watch = await startWatch(store, { prefix: "", previousValue: true });
@@ -138,7 +138,7 @@ test("drops the cache if the data is too large and restores it when the data fit
   };
   assert.equal(store.cached, true);
   await putLarge(300, "a");
-  await eventually("the cache is gone", () => !store.cached);
+  await eventually("the prefix is evicted", () => !store.cached);
   assert.deepEqual(await store.range({ prefix: "c/" }), await direct.range({ prefix: "c/" }));
   assert.deepEqual(
     await store.range({ prefix: "c/", limit: 3, order: "descending", consistency: "stale" }),
@@ -149,7 +149,7 @@ test("drops the cache if the data is too large and restores it when the data fit
   for (let index = 50; index < 300; index += 1) {
     await store.txn({ then: [{ operation: "delete", key: `c/${index}` }] });
   }
-  await eventually("the cache is back", () => store.cached);
+  await eventually("the prefix is restored", () => store.cached);
   await putLarge(50, "c");
   assert.equal(store.cached, true);
   assert.deepEqual(await store.range({ prefix: "" }), await direct.range({ prefix: "" }));
@@ -163,6 +163,57 @@ test("drops the cache if the data is too large and restores it when the data fit
     }
   }
   await watch.close();
+});
+
+test("small prefixes stay cached under load, after a restart and after a resync", { timeout }, async (t) => {
+  const options = { cacheBytes: 100_000 };
+  const { proxy, opened, direct } = await openStorePair(t, options);
+  const put = (key: string, value: string) => direct.txn({ then: [{ operation: "put", key, value }] });
+  const smallKeys = ["kv/a", "tasks/queue/a"];
+  for (const key of smallKeys) await put(key, "small");
+  await Promise.all(Array.from({ length: 500 }, (_, index) => put(`tasks/log/${index}`, "v".repeat(1000))));
+
+  const assertCachedUnderLoad = async ({ store, client }: TestStore): Promise<void> => {
+    await store.get("kv/a");
+    const range = t.mock.method(client, "range");
+    const workers = smallKeys.map(async (key) => {
+      for (let round = 0; round < 25; round += 1) {
+        await put(key, `${round}`);
+        const log = await store.range({ prefix: "tasks/log/1", limit: 1 });
+        const stale = await store.range({ prefix: key, consistency: "stale" });
+        assert.ok(stale.revision >= log.revision);
+        assert.equal(stale.entries[0]?.value, `${round}`);
+        await put(key, "latest");
+        assert.equal((await store.get(key))?.value, "latest");
+      }
+    });
+    await Promise.all(workers);
+    const fetched = range.mock.calls.map((call) => String(call.arguments[0].key));
+    range.mock.restore();
+    assert.ok(fetched.includes("tasks/log/1"));
+    // On a busy host, the feed may occasionally lag for longer than a stale read waits.
+    assert.ok(fetched.filter((key) => smallKeys.includes(key)).length <= 2);
+    assert.equal((await store.status()).keys, 502);
+  };
+  await assertCachedUnderLoad(opened);
+
+  const restarted = await openTestStore(cluster.endpoints, options);
+  t.after(() => restarted.close());
+  await assertCachedUnderLoad(restarted);
+
+  proxy.cut();
+  await waitForDisconnect(opened);
+  await put("kv/a", "missed");
+  await direct.compact((await put("kv/a", "missed again")).revision);
+  proxy.restore();
+  await eventually("it is connected", () => opened.monitor.current !== undefined);
+  await assertCachedUnderLoad(opened);
+
+  await direct.txn({ then: [{ operation: "deleteRange", start: "tasks/log/10", end: "tasks/log/9" }] });
+  for (const { store } of [opened, restarted]) {
+    await eventually("the prefix is restored", () => store.cached);
+    assert.deepEqual(await store.range({ prefix: "" }), await direct.range({ prefix: "" }));
+  }
 });
 
 test("a watch from an old revision receives large revisions intact, then live events", { timeout }, async (t) => {
