@@ -510,7 +510,7 @@ export interface ConsensusArgs {
   maxBatchSize?: Input<number>;
   /** How long a write or a linearizable read waits for etcd before it fails. Default: "5s". Range: 100ms to 1m. Apply mode: rolling. */
   requestTimeout?: Input<string>;
-  /** Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it. Default: "64Mi". Range: 0B to 8Gi. Apply mode: rolling. */
+  /** Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, the largest key prefixes are evicted, and only their reads go to etcd. The embedded store ignores it. Default: "64Mi". Range: 0B to 8Gi. Apply mode: rolling. */
   cacheSize?: Input<string>;
   /** Storage quota of the etcd database. If 85% of it is in use, nodes reject new data. The rest is reserved for updates and deletions. If storage.max_size is smaller, it applies instead. Impact: if lowered, locks out writers once the store reaches the quota. Default: "2Gi". Range: 64Mi to 10Gi. Apply mode: rolling. */
   quota?: Input<string>;

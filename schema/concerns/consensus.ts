@@ -121,7 +121,7 @@ export const consensus = section(
     }),
     cacheSize: option(size({ min: "0B", max: "8Gi" }).default("64Mi"), {
       description:
-        "Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, reads go to etcd. The embedded store ignores it.",
+        "Size of the node's in-memory copy of the state, which serves reads without a request to etcd. If the state is larger, the largest key prefixes are evicted, and only their reads go to etcd. The embedded store ignores it.",
       apply: "rolling",
       impact: "none",
     }),
