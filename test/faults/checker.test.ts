@@ -19,6 +19,19 @@ const remove = (client: number, call: number, end: number, applied: boolean) =>
   line(client, call, end, { kind: "delete", result: { applied } });
 const unknown = { outcome: "unknown", return: undefined };
 
+/** Builds a history in which each queue operation ends before the next one starts. */
+const sequence = (...operations: Record<string, unknown>[]) =>
+  operations.map((operation, index) => line(index, 2 * index, 2 * index + 1, operation));
+const submit = (task: number) => ({ kind: "submit", task, result: { applied: true } });
+const claim = (task: number, token: number) => ({ kind: "claim", result: { applied: true, task, token } });
+const emptyClaim = { kind: "claim", result: { applied: false } };
+const status = (task: number, value?: string) => ({ kind: "status", task, result: { value } });
+const accepted = (kind: string, task: number, token: number) => ({ kind, task, token, result: { applied: true } });
+const rejected = (kind: string, task: number, token: number) => ({ kind, task, token, result: { applied: false } });
+const unanswered = (operation: Record<string, unknown>) => ({ ...operation, ...unknown, result: undefined });
+/** Task 0 is running with token 7, and token 5 is stale. */
+const reclaimed = [submit(0), claim(0, 5), accepted("release", 0, 5), claim(0, 7)];
+
 async function checkLines(t: TestContext, lines: readonly (Record<string, unknown> | string)[], seconds = 20) {
   const folder = folderFor(t);
   const file = join(folder, "history.jsonl");
@@ -69,6 +82,38 @@ const good: Record<string, Record<string, unknown>[]> = {
     line(0, 2, 3, { kind: "read", result: { value: "x", revision: 5 } }),
     write(0, 4, 5, "y", { result: { revision: 9 } }),
   ],
+  "claims by priority, with tokens that increase only per task": sequence(
+    submit(1),
+    submit(2),
+    submit(0),
+    claim(2, 9),
+    claim(1, 3),
+    claim(0, 3),
+    emptyClaim,
+  ),
+  "stale tokens are rejected, and complete is idempotent": sequence(
+    ...reclaimed,
+    rejected("complete", 0, 5),
+    accepted("heartbeat", 0, 7),
+    accepted("complete", 0, 7),
+    accepted("complete", 0, 7),
+    rejected("heartbeat", 0, 7),
+    status(0, "completed"),
+  ),
+  "a repeated release has no effect": sequence(...reclaimed, accepted("release", 0, 5), status(0, "running")),
+  "an unknown submit takes effect later": sequence(unanswered(submit(0)), emptyClaim, claim(0, 1)),
+  "an unknown complete never takes effect": sequence(
+    ...reclaimed,
+    unanswered(accepted("complete", 0, 7)),
+    status(0, "running"),
+  ),
+  "an unknown claim holds a task until the node releases it": sequence(
+    submit(0),
+    unanswered(emptyClaim),
+    emptyClaim,
+    status(0, "running"),
+    claim(0, 2),
+  ),
 };
 
 for (const [name, lines] of Object.entries(good)) {
@@ -110,6 +155,27 @@ const bad: Record<string, { lines: Record<string, unknown>[]; offender: number |
   },
 };
 
+/** In each of these histories, the last operation is the violation. */
+const badQueues: Record<string, Record<string, unknown>[]> = {
+  "a double claim": [submit(0), claim(0, 1), claim(0, 2)],
+  "a double claim after an unknown claim": [submit(0), unanswered(emptyClaim), claim(0, 1), claim(0, 2)],
+  "a lost task": [submit(0), status(0)],
+  "a lost completion": [...reclaimed, accepted("complete", 0, 7), status(0, "running")],
+  "a task that is pending after its claim": [submit(0), claim(0, 1), status(0, "pending")],
+  "a false empty response": [submit(0), emptyClaim],
+  "two tasks missing after one unknown claim": [submit(0), submit(1), unanswered(emptyClaim), emptyClaim],
+  "a claim out of priority order": [submit(0), submit(1), claim(0, 1)],
+  "a complete with a stale token": [...reclaimed, accepted("complete", 0, 5)],
+  "a heartbeat with a stale token": [...reclaimed, accepted("heartbeat", 0, 5)],
+  "a release with a stale token": [...reclaimed, accepted("release", 0, 7), accepted("release", 0, 5)],
+  "a valid token that is rejected": [...reclaimed, rejected("heartbeat", 0, 7)],
+  "a repeated complete that is rejected": [...reclaimed, accepted("complete", 0, 7), rejected("complete", 0, 7)],
+  "a token that does not increase": [...reclaimed, accepted("release", 0, 7), claim(0, 7)],
+};
+for (const [name, operations] of Object.entries(badQueues)) {
+  bad[name] = { lines: sequence(...operations), offender: operations.length };
+}
+
 for (const [name, { lines, offender }] of Object.entries(bad)) {
   test(`not linearizable: ${name}`, async (t) => {
     const { verdict, report } = await checkLines(t, [...lines, write(9, 0, 1, "other", { key: "b" })]);
@@ -133,7 +199,7 @@ const malformed: Record<string, [string, RegExp]> = {
   "no key": ['{"client":0,"kind":"read","call":1}', /line 2: key is missing/],
   "an unknown kind": [
     '{"client":0,"kind":"add","key":"a","call":1,"return":2,"outcome":"ok"}',
-    /line 2: kind must be read, write, cas or delete, got "add"/,
+    /line 2: kind must be read, write, cas, delete or a queue operation, got "add"/,
   ],
   "an unknown outcome": [
     '{"client":0,"kind":"read","key":"a","call":1,"return":2,"outcome":"fine"}',
@@ -150,6 +216,11 @@ const malformed: Record<string, [string, RegExp]> = {
   "a cas that doesn't say whether it was applied": [
     '{"client":0,"kind":"cas","key":"a","value":"x","call":1,"return":2,"outcome":"ok","result":{}}',
     /line 2: a cas with outcome ok needs result\.applied/,
+  ],
+  "a task out of range": [JSON.stringify(line(0, 1, 2, submit(10))), /line 2: a submit needs a task from 0 to 9/],
+  "a key that is also a task type": [
+    JSON.stringify(line(0, 1, 2, submit(0))),
+    /line 2: "a" is both a key and a task type/,
   ],
 };
 

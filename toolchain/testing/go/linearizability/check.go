@@ -46,16 +46,22 @@ type report struct {
 }
 
 // byKey gives the operations of each key that may have had an effect or have seen something: a failed operation has
-// not, and neither has a read that was not answered.
+// not, and neither has a read that was not answered. A heartbeat counts as a read, because claims never expire.
 func byKey(entries []*entry) map[string][]porcupine.Operation {
 	histories := map[string][]porcupine.Operation{}
 	for _, done := range entries {
-		if done.Outcome == failed || (done.Kind == read && done.Outcome != succeeded) {
+		isRead := done.Kind == read || done.Kind == getStatus || done.Kind == heartbeat
+		if done.Outcome == failed || (isRead && done.Outcome != succeeded) {
 			continue
 		}
-		histories[done.Key] = append(histories[done.Key], porcupine.Operation{
-			ClientId: *done.Client, Input: done, Call: *done.Call, Return: *done.Return,
-		})
+		operation := porcupine.Operation{ClientId: *done.Client, Input: done, Call: *done.Call, Return: *done.Return}
+		histories[done.Key] = append(histories[done.Key], operation)
+		if done.Kind == claim && done.Outcome == unknown {
+			abandoned := *done
+			abandoned.Kind, abandoned.undelivered = abandon, done
+			operation.Input = &abandoned
+			histories[done.Key] = append(histories[done.Key], operation)
+		}
 	}
 	return histories
 }
@@ -117,20 +123,24 @@ func checkKey(key string, history []porcupine.Operation, deadline time.Time, pag
 	if left <= 0 {
 		return porcupine.Unknown, nil
 	}
+	model := registerModel
+	if history[0].Input.(*entry).isQueueOperation() {
+		model = queueModel
+	}
 	verdict := porcupine.CheckOperationsTimeout(model, history, left)
 	if verdict != porcupine.Illegal {
 		return verdict, nil
 	}
 	// Once more, to know how far it came: that takes memory, so it isn't done for every key.
 	_, details := porcupine.CheckOperationsVerbose(model, history, time.Until(deadline))
-	found := explain(key, history, details)
+	found := explain(model, key, history, details)
 	if pages != "" {
-		found.Page = page(pages, key, details)
+		found.Page = page(model, pages, key, details)
 	}
 	return verdict, &found
 }
 
-func explain(key string, history []porcupine.Operation, details porcupine.LinearizationInfo) violation {
+func explain(model porcupine.Model, key string, history []porcupine.Operation, details porcupine.LinearizationInfo) violation {
 	explained := map[int]bool{}
 	for _, orders := range details.PartialLinearizations() {
 		for _, order := range orders {
@@ -152,7 +162,7 @@ func explain(key string, history []porcupine.Operation, details porcupine.Linear
 	found := violation{Key: key, Explained: len(explained), Operations: len(history)}
 	for _, done := range rest[:min(len(rest), offendersShown)] {
 		shown := offender{
-			Line: done.line, Client: *done.Client, Node: done.Node, Operation: describe(done), Call: *done.Call,
+			Line: done.line, Client: *done.Client, Node: done.Node, Operation: model.DescribeOperation(done, nil), Call: *done.Call,
 		}
 		if done.Outcome != unknown {
 			shown.Return = done.Return
@@ -162,7 +172,7 @@ func explain(key string, history []porcupine.Operation, details porcupine.Linear
 	return found
 }
 
-func page(folder, key string, details porcupine.LinearizationInfo) string {
+func page(model porcupine.Model, folder, key string, details porcupine.LinearizationInfo) string {
 	file, err := os.CreateTemp(folder, "violation-*.html")
 	if err != nil {
 		return fmt.Sprintf("not written: %v", err)

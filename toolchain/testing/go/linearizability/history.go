@@ -37,7 +37,11 @@ type entry struct {
 	Outcome  string  `json:"outcome"`
 	Result   *result `json:"result,omitempty"`
 	Node     string  `json:"node,omitempty"`
+	Task     *int    `json:"task,omitempty"`
+	Token    int64   `json:"token,omitempty"`
 	line     int
+	// The claim that an abandon releases.
+	undelivered *entry
 }
 
 // result is what an operation that ended well answered.
@@ -48,6 +52,9 @@ type result struct {
 	Applied *bool `json:"applied,omitempty"`
 	// Of the key after the operation; 0 or absent where it is not known.
 	Revision int64 `json:"revision,omitempty"`
+	// The task and the fencing token that a claim returned.
+	Task  *int  `json:"task,omitempty"`
+	Token int64 `json:"token,omitempty"`
 }
 
 // applied tells whether an operation that ended well has changed its key.
@@ -58,6 +65,7 @@ func (e *entry) applied() bool {
 // readHistory reads one entry a line. Empty lines are left out.
 func readHistory(source io.Reader) ([]*entry, error) {
 	var entries []*entry
+	isQueue := map[string]bool{}
 	reader := bufio.NewReaderSize(source, 1<<20)
 	for line := 1; ; line++ {
 		text, err := reader.ReadBytes('\n')
@@ -66,6 +74,10 @@ func readHistory(source io.Reader) ([]*entry, error) {
 			if problem != nil {
 				return nil, fmt.Errorf("line %d: %w", line, problem)
 			}
+			if was, seen := isQueue[parsed.Key]; seen && was != parsed.isQueueOperation() {
+				return nil, fmt.Errorf("line %d: %q is both a key and a task type", line, parsed.Key)
+			}
+			isQueue[parsed.Key] = parsed.isQueueOperation()
 			parsed.line = line
 			entries = append(entries, parsed)
 		}
@@ -104,6 +116,9 @@ func (e *entry) validate() error {
 	if err := e.validateOutcome(); err != nil {
 		return err
 	}
+	if e.isQueueOperation() {
+		return e.validateQueueOperation()
+	}
 	switch e.Kind {
 	case read:
 		if e.Outcome == succeeded && e.Result == nil {
@@ -121,7 +136,7 @@ func (e *entry) validate() error {
 	case remove:
 		return e.validateApplied()
 	default:
-		return fmt.Errorf("kind must be read, write, cas or delete, got %q", e.Kind)
+		return fmt.Errorf("kind must be read, write, cas, delete or a queue operation, got %q", e.Kind)
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
 // Judges whether a history of client calls is linearizable: whether each call can have taken effect at one moment
-// between its start and its end, on a register with compare-and-set for each key.
+// between its start and its end, on a register with compare-and-set for each key, or on a queue for each task type.
 //
 // The history is read from a file, or from standard input, one JSON object a line:
 //
@@ -15,6 +15,13 @@
 //	node      who was asked; only shown
 //
 // Revisions are optional. Where they are given they have to rise with every change of a key.
+//
+// Operations on a task queue (queue.go) have the task type as their key, and these fields:
+//
+//	kind      submit, claim, heartbeat, complete, release or status
+//	task      the task's priority, from 0 to 9, which identifies it within its type; not for a claim
+//	token     the fencing token that a heartbeat, complete or release sends
+//	result    applied (false for an empty claim or a stale token), task and token (of a claim), value (of a status)
 //
 // It prints one JSON object and ends with 0: linearizable, 1: not, 2: bad input, 3: not decided within the time limit.
 package main

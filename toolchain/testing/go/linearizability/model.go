@@ -102,8 +102,8 @@ func same(before register, possible bool, revision int64) (bool, any) {
 	return fits, after
 }
 
-// model is a register with compare-and-set, absent at first.
-var model = porcupine.Model{
+// registerModel is a register with compare-and-set, absent at first.
+var registerModel = porcupine.Model{
 	Init:              func() any { return register{} },
 	Step:              step,
 	DescribeOperation: func(input, _ any) string { return describe(input.(*entry)) },
