@@ -1,14 +1,22 @@
 /** Key-value API clients that send one request at a time and record each in the history. */
 import { Agent } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { requestJson, TimeoutError, type JsonResponse } from "../support/json-request.ts";
+import { requestJson, TimeoutError, type JsonRequestOptions, type JsonResponse } from "../support/json-request.ts";
 import { credentials, type Member } from "./configs.ts";
-import type { History, Operation, Outcome, ObservedValue } from "./history.ts";
+import {
+  isRead,
+  type History,
+  type Operation,
+  type Outcome,
+  type ObservedValue,
+  type QueueOperation,
+} from "./history.ts";
 import type { Random } from "../support/random.ts";
 import type { KeyPool, Workload } from "./workloads.ts";
 
 /** Longer than the node's 2 s request timeout. */
 const timeout = 4_000;
+const timedOut = "no answer in time";
 
 /**
  * How long a client avoids a node that timed out, and how long it pauses after each call, in ms. Without the pause, twelve
@@ -31,12 +39,35 @@ export interface ClientContext {
 }
 
 /**
- * Runs one client until it is stopped. Even-numbered clients stick to one member, so that every member always has load; the
- * others rotate. Throws if a node rejects a valid request.
+ * Repeats `call` until the client is stopped. Even-numbered clients stick to one member, so that every member always has
+ * load; the others rotate.
  */
-export async function runClient(number: number, load: ClientContext, random: Random): Promise<void> {
+export async function repeatCalls(
+  number: number,
+  { members, stop }: Pick<ClientContext, "members" | "stop">,
+  call: (member: Member, agent: Agent) => Promise<Outcome>,
+): Promise<void> {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const avoided = new Map<string, number>();
+  try {
+    for (let turn = 0; !stop.aborted; turn += 1) {
+      const roaming = number % 2 === 1;
+      const member = members[((roaming ? turn : 0) + (number >> 1)) % members.length];
+      if (member === undefined) throw new Error("there is no member");
+      if (roaming && (avoided.get(member.id) ?? 0) > performance.now()) continue;
+      const ended = await call(member, agent);
+      if (ended.outcome !== "ok" && ended.reason.endsWith(timedOut)) {
+        avoided.set(member.id, performance.now() + avoidMilliseconds);
+      }
+      await delay(pauseMilliseconds);
+    }
+  } finally {
+    agent.destroy();
+  }
+}
+
+/** Runs one key-value client until it is stopped. Throws if a node rejects a valid request. */
+export function runClient(number: number, load: ClientContext, random: Random): Promise<void> {
   let values = 0;
   const view = {
     number,
@@ -46,23 +77,15 @@ export async function runClient(number: number, load: ClientContext, random: Ran
       return `${number}.${values}`;
     },
   };
-  try {
-    for (let turn = 0; !load.stop.aborted; turn += 1) {
-      const roaming = number % 2 === 1;
-      const member = load.members[((roaming ? turn : 0) + (number >> 1)) % load.members.length];
-      if (member === undefined) throw new Error("there is no member");
-      if (roaming && (avoided.get(member.id) ?? 0) > performance.now()) continue;
-      const operation = load.workload.next(view, random);
-      const call = load.history.now();
-      const { ended, late } = await execute(member, operation, load.consistency, agent);
-      load.history.record(number, member.id, call, operation, ended);
-      load.keys.recordUse(operation.key, ended.outcome === "unknown", getObservedValue(operation, ended));
-      if (late) avoided.set(member.id, performance.now() + avoidMilliseconds);
-      await delay(pauseMilliseconds);
-    }
-  } finally {
-    agent.destroy();
-  }
+  return repeatCalls(number, load, async (member, agent) => {
+    const operation = load.workload.next(view, random);
+    const request = { ...toRequest(operation, load.consistency), agent };
+    const call = load.history.now();
+    const ended = await execute(member, operation, request, (response) => classifyResponse(operation, response));
+    load.history.record(number, member.id, call, operation, ended);
+    load.keys.recordUse(operation.key, ended.outcome === "unknown", getObservedValue(operation, ended));
+    return ended;
+  });
 }
 
 /** Returns the key's state as observed by a call, or undefined if the call reveals nothing. */
@@ -73,26 +96,17 @@ function getObservedValue(operation: Operation, ended: Outcome): ObservedValue |
   return value === undefined ? null : { value, revision: ended.revision ?? 0 };
 }
 
-async function execute(
+/** Sends an operation's request. `classify` gets the response, if there is one. */
+export function execute(
   member: Member,
-  operation: Operation,
-  consistency: Consistency,
-  agent: Agent,
-): Promise<{ ended: Outcome; late: boolean }> {
-  try {
-    const { path, method, body } = toRequest(operation, consistency);
-    const response = await requestJson(`${member.url}${path}`, {
-      method,
-      timeout,
-      agent,
-      headers: credentials,
-      ...(body === undefined ? {} : { body }),
-    });
-    return { ended: classifyResponse(operation, response), late: false };
-  } catch (error) {
-    if (error instanceof UnexpectedResponse) throw error;
-    return { ended: classifyError(operation, error), late: error instanceof TimeoutError };
-  }
+  operation: Operation | QueueOperation,
+  { path, ...options }: JsonRequestOptions & { path: string },
+  classify: (response: JsonResponse) => Outcome,
+): Promise<Outcome> {
+  return requestJson(`${member.url}${path}`, { ...options, timeout, headers: credentials }).then(
+    classify,
+    (error: unknown) => classifyError(operation, error),
+  );
 }
 
 function toRequest(operation: Operation, consistency: Consistency): { path: string; method: string; body?: string } {
@@ -126,7 +140,7 @@ interface ResponseBody {
 }
 
 function classifyResponse(operation: Operation, { status, body }: JsonResponse): Outcome {
-  const { value, mod_revision: revision, code = "", outcome } = body as ResponseBody;
+  const { value, mod_revision: revision, code } = body as ResponseBody;
   const known = revision === undefined ? {} : { revision };
   if (status === 200) {
     if (operation.kind === "read") return { outcome: "ok", ...known, ...(value === undefined ? {} : { value }) };
@@ -135,21 +149,30 @@ function classifyResponse(operation: Operation, { status, body }: JsonResponse):
   if (code === "not-found" && operation.kind === "read") return { outcome: "ok" };
   if (code === "not-found" && operation.kind === "delete") return { outcome: "ok", applied: false };
   if (code === "compare-failed") return { outcome: "ok", applied: false };
+  return classifyFailure(operation, { status, body });
+}
+
+/** Classifies an error response. Throws if no fault explains it. */
+export function classifyFailure(
+  operation: Operation | QueueOperation,
+  { status, body }: Pick<JsonResponse, "status" | "body">,
+): Outcome {
+  const { code = "", outcome } = body as ResponseBody;
   if (status < 500 && status !== 429) {
     throw new UnexpectedResponse(`${operation.kind} ${operation.key}: ${status} ${JSON.stringify(body)}`);
   }
-  const reason = `${operation.kind === "read" ? "read" : "write"}: ${status} ${code}`;
-  const harmless = operation.kind === "read" || outcome === "not-applied" || status === 429;
+  const reason = `${isRead(operation) ? "read" : "write"}: ${status} ${code}`;
+  const harmless = isRead(operation) || outcome === "not-applied" || status === 429;
   return { outcome: harmless ? "failed" : "unknown", reason };
 }
 
 /** These errors mean that no connection was established, so nothing was sent. */
 const neverSent = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"]);
 
-function classifyError(operation: Operation, error: unknown): Outcome {
-  const code = error instanceof TimeoutError ? "no answer in time" : String((error as NodeJS.ErrnoException).code);
-  const reason = `${operation.kind === "read" ? "read" : "write"}: ${code}`;
-  return { outcome: operation.kind === "read" || neverSent.has(code) ? "failed" : "unknown", reason };
+function classifyError(operation: Operation | QueueOperation, error: unknown): Outcome {
+  const code = error instanceof TimeoutError ? timedOut : String((error as NodeJS.ErrnoException).code);
+  const reason = `${isRead(operation) ? "read" : "write"}: ${code}`;
+  return { outcome: isRead(operation) || neverSent.has(code) ? "failed" : "unknown", reason };
 }
 
 /** Lists all keys with a prefix on one member. */

@@ -16,9 +16,15 @@ export type Operation =
   | { kind: "cas"; key: string; expected: ObservedValue | null; value: string }
   | { kind: "delete"; key: string };
 
+/** `key` is the task type. `task` is the task's priority, which is unique within its type. */
+export type QueueOperation =
+  | { kind: "claim"; key: string }
+  | { kind: "submit" | "status"; key: string; task: number }
+  | { kind: "heartbeat" | "complete" | "release"; key: string; task: number; token: number };
+
 /** `failed` certainly had no effect; `unknown` may take effect at any later time, or never. */
 export type Outcome =
-  | { outcome: "ok"; value?: string; revision?: number; applied?: boolean }
+  | { outcome: "ok"; value?: string; revision?: number; applied?: boolean; task?: number; token?: number }
   | { outcome: "failed" | "unknown"; reason: string };
 
 /** Nanoseconds since the start of the run, on a clock that all clients share. */
@@ -32,11 +38,24 @@ export interface OperationCounts {
   unknown: number;
   /** Counts by reason for the calls that were not ok. */
   reasons: Map<string, number>;
+  /** Counts by kind for the calls that were ok, such as `claim` and `claim not applied`. */
+  results: Map<string, number>;
+}
+
+export function isRead({ kind }: Operation | QueueOperation): boolean {
+  return kind === "read" || kind === "status";
 }
 
 export class History {
   readonly file: string;
-  readonly counts: OperationCounts = { operations: 0, ok: 0, failed: 0, unknown: 0, reasons: new Map() };
+  readonly counts: OperationCounts = {
+    operations: 0,
+    ok: 0,
+    failed: 0,
+    unknown: 0,
+    reasons: new Map(),
+    results: new Map(),
+  };
   /** Every key that was written or read. */
   readonly keys = new Set<string>();
   /** Times at which writes were acknowledged, in order. */
@@ -53,7 +72,7 @@ export class History {
     return Number(process.hrtime.bigint() - this.#begin);
   }
 
-  record(client: number, node: string, call: Timestamp, operation: Operation, ended: Outcome): void {
+  record(client: number, node: string, call: Timestamp, operation: Operation | QueueOperation, ended: Outcome): void {
     const end = this.now();
     this.keys.add(operation.key);
     this.#count(operation, ended, end);
@@ -65,24 +84,26 @@ export class History {
       key,
       ...("value" in operation ? { value: operation.value } : {}),
       ...(operation.kind === "cas" && operation.expected !== null ? { expected: operation.expected.value } : {}),
+      ...("task" in operation ? { task: operation.task } : {}),
+      ...("token" in operation ? { token: operation.token } : {}),
       call,
       ...(ended.outcome === "unknown" ? {} : { return: end }),
       outcome: ended.outcome,
-      ...(ended.outcome === "ok"
-        ? { result: { value: ended.value, applied: ended.applied, revision: ended.revision } }
-        : {}),
+      ...(ended.outcome === "ok" ? { result: { ...ended, outcome: undefined } } : {}),
     };
     this.#stream.write(`${JSON.stringify(line)}\n`);
   }
 
-  #count(operation: Operation, ended: Outcome, end: Timestamp): void {
+  #count(operation: Operation | QueueOperation, ended: Outcome, end: Timestamp): void {
     this.counts.operations += 1;
     this.counts[ended.outcome] += 1;
     if (ended.outcome !== "ok") {
       this.counts.reasons.set(ended.reason, (this.counts.reasons.get(ended.reason) ?? 0) + 1);
-    } else if (operation.kind !== "read" && ended.applied !== false) {
-      this.acknowledged.push(end);
+      return;
     }
+    const result = ended.applied === false ? `${operation.kind} not applied` : operation.kind;
+    this.counts.results.set(result, (this.counts.results.get(result) ?? 0) + 1);
+    if (!isRead(operation) && ended.applied !== false) this.acknowledged.push(end);
   }
 
   acknowledgedBetween(from: Timestamp, to: Timestamp): number {

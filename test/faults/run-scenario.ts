@@ -4,8 +4,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { checkHistory, type CheckerReport, type Verdict } from "./checker.ts";
 import { recordFinalReads, runClient } from "./clients.ts";
 import { Cluster } from "./cluster.ts";
+import type { Member } from "./configs.ts";
 import type { Fault } from "./faults.ts";
 import { History } from "./history.ts";
+import { QueueLoad } from "./queue-load.ts";
 import { Random } from "../support/random.ts";
 import type { Scenario } from "./scenarios.ts";
 import { KeyPool } from "./workloads.ts";
@@ -23,6 +25,7 @@ export interface ScenarioSummary {
   /** The longest time without an acknowledged write, in seconds. */
   longestGap: number;
   reasons: Record<string, number>;
+  results: Record<string, number>;
   /** The members' integrity report at the end. */
   integrity: unknown;
 }
@@ -47,11 +50,12 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const history = new History(join(options.directory, "history.jsonl"));
   let ended: Pick<ScenarioSummary, "faults" | "integrity">;
   try {
-    const faults = await underLoad(scenario, cluster, history, new Random(options.seed), options.seconds);
+    const load = createLoad(scenario, cluster.members, history);
+    const faults = await underLoad(scenario, load, cluster, history, new Random(options.seed), options.seconds);
     // At the end, every member must return the same data, including all acknowledged writes.
     await cluster.waitUntilReady();
     for (const [index, member] of cluster.members.entries()) {
-      await recordFinalReads(scenario.clients + index, member, prefix, history);
+      await load.recordFinalState(scenario.clients + index, member);
     }
     ended = { faults, integrity: await cluster.integrity() };
   } finally {
@@ -67,25 +71,40 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     acknowledged: history.acknowledged.length,
     longestGap: history.longestGap(),
     reasons,
+    results: Object.fromEntries(history.counts.results),
   };
 }
 
-const prefix = "faults/";
+/** The clients of a run. */
+interface Load {
+  runClient: (number: number, stop: AbortSignal, random: Random) => Promise<void>;
+  /** Runs for each member after the clients have stopped, so that the checker detects lost writes. */
+  recordFinalState: (client: number, member: Member) => Promise<void>;
+}
+
+function createLoad({ workload, consistency }: Scenario, members: readonly Member[], history: History): Load {
+  if (workload === "tasks") return new QueueLoad(members, history);
+  const prefix = "faults/";
+  const keys = new KeyPool(prefix, workload.keys);
+  return {
+    runClient: (number, stop, random) =>
+      runClient(number, { members, workload, keys, history, consistency, stop }, random),
+    recordFinalState: (client, member) => recordFinalReads(client, member, prefix, history),
+  };
+}
 
 /** Runs the clients while injecting the faults in sequence. */
 async function underLoad(
   scenario: Scenario,
+  load: Load,
   cluster: Cluster,
   history: History,
   random: Random,
   seconds: number,
 ): Promise<ScenarioSummary["faults"]> {
   const stop = new AbortController();
-  const keys = new KeyPool(prefix, scenario.workload.keys);
-  const { workload, consistency } = scenario;
-  const load = { members: cluster.members, workload, keys, history, consistency, stop: stop.signal };
   const clients = Promise.all(
-    Array.from({ length: scenario.clients }, (_, number) => runClient(number, load, random.fork())),
+    Array.from({ length: scenario.clients }, (_, number) => load.runClient(number, stop.signal, random.fork())),
   );
   // A failing client ends the run immediately.
   const failure = clients.then(() => new Promise<never>(() => undefined));

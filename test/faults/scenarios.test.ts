@@ -1,72 +1,9 @@
-/**
- * Fault injection on real clusters under load. TEST_SEED repeats a run's random choices, FAULTS_SECONDS lengthens each
- * scenario, and FAULTS_SCENARIO selects scenarios by substring.
- */
-import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { describe, test } from "node:test";
-import { testSeed as seed } from "../support/random.ts";
-import { runScenario, type ScenarioSummary } from "./run-scenario.ts";
-import { scenarios, type Scenario } from "./scenarios.ts";
-
-const seconds = readEnvNumber("FAULTS_SECONDS", () => 10);
-const only = process.env["FAULTS_SCENARIO"] ?? "";
+/** Fault injection on real clusters under key-value load. define-tests.ts lists the environment variables. */
+import { describe } from "node:test";
+import { defineTest } from "./define-tests.ts";
+import { scenarios } from "./scenarios.ts";
 
 // Two at a time, since a scenario mostly waits.
 describe("clusters under load with injected faults", { concurrency: 2 }, () => {
-  for (const scenario of scenarios.filter(({ name }) => name.includes(only))) defineTest(scenario);
+  for (const scenario of scenarios) defineTest(scenario);
 });
-
-function defineTest(scenario: Scenario): void {
-  test(scenario.name, { timeout: (seconds + 600) * 1000 }, async (t) => {
-    const directory = mkdtempSync(join(tmpdir(), "quorumkit-faults-"));
-    try {
-      const summary = await runScenario(scenario, { directory, seed, seconds });
-      for (const line of describeSummary(summary)) t.diagnostic(line);
-      assertSummary(scenario, summary);
-    } catch (error) {
-      const again = `TEST_SEED=${seed} FAULTS_SECONDS=${seconds} FAULTS_SCENARIO='${scenario.name}'`;
-      throw new Error(
-        `history, logs and pages are kept in ${directory}; again: ${again} npm run test:system -- faults`,
-        {
-          cause: error,
-        },
-      );
-    }
-    rmSync(directory, { recursive: true, force: true });
-  });
-}
-
-function assertSummary({ consistency }: Scenario, { verdict, report, faults, integrity }: ScenarioSummary): void {
-  if (consistency === "stale") {
-    assert.equal(verdict, "violated", "stale reads through a partition have to be found out");
-    return;
-  }
-  assert.equal(verdict, "linearizable", JSON.stringify(report.violations ?? report.undecided, null, 2));
-  for (const { name, acknowledged } of faults) {
-    assert.ok(acknowledged > 0, `no write was acknowledged during "${name}", though a majority was there`);
-  }
-  assert.equal((integrity as { status?: unknown }).status, "consistent", JSON.stringify(integrity));
-}
-
-function describeSummary({ report, faults, acknowledged, longestGap, reasons }: ScenarioSummary): string[] {
-  const list = faults.map(({ name, acknowledged }) => `${name} (${acknowledged} writes meanwhile)`).join(", ");
-  return [
-    `${report.operations} calls on ${report.keys} keys, ${report.failed} failed, ${report.unknown} unknown; judged in ${report.seconds.toFixed(1)} s`,
-    `${acknowledged} acknowledged writes; longest time without one: ${longestGap.toFixed(1)} s`,
-    `faults: ${list}`,
-    `not ok: ${Object.entries(reasons)
-      .map(([reason, count]) => `${reason} ${count}`)
-      .join(", ")}`,
-    ...faults.flatMap(({ name, notes }) => notes.map((note) => `${name}: ${note}`)),
-  ];
-}
-
-function readEnvNumber(name: string, fallback: () => number): number {
-  const text = process.env[name] ?? "";
-  if (text === "") return fallback();
-  if (!/^\d{1,10}$/.test(text)) throw new Error(`${name} must be a whole number, got ${JSON.stringify(text)}`);
-  return Number(text);
-}

@@ -1,4 +1,4 @@
-/** Every scenario of `npm run test:system -- faults`. */
+/** The key-value scenarios of `npm run test:system -- faults`. */
 import type { Consistency } from "./clients.ts";
 import type { ClusterOptions } from "./cluster.ts";
 import * as corruption from "./corruption-faults.ts";
@@ -13,7 +13,8 @@ import type { Workload } from "./workloads.ts";
 export interface Scenario {
   name: string;
   members: 3 | 5;
-  workload: Workload;
+  /** A key-value workload, or the task queue. */
+  workload: Workload | "tasks";
   clients: number;
   /** Additional cluster options. */
   cluster?: Pick<ClusterOptions, "disk" | "memoryGroups" | "more">;

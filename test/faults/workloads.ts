@@ -24,12 +24,14 @@ export interface Workload {
  */
 export class KeyPool {
   readonly #prefix: string;
+  readonly #maxOperations: number;
   readonly #active: { key: string; operations: number; unknown: number }[] = [];
   readonly #seen = new Map<string, ObservedValue | null>();
   #createdCount = 0;
 
-  constructor(prefix: string, size: number) {
+  constructor(prefix: string, size: number, maxOperations = 400) {
     this.#prefix = prefix;
+    this.#maxOperations = maxOperations;
     for (let position = 0; position < size; position += 1) this.#active.push(this.#fresh());
   }
 
@@ -56,7 +58,7 @@ export class KeyPool {
     if (use === undefined) return;
     use.operations += 1;
     if (unknown) use.unknown += 1;
-    if (use.operations >= 400 || use.unknown >= 4) {
+    if (use.operations >= this.#maxOperations || use.unknown >= 4) {
       this.#active[index] = this.#fresh();
       this.#seen.delete(key);
     }
