@@ -7,7 +7,7 @@
  *   runs one benchmark. `kubernetes` and `overload` (both need root), `inference-soak` (`--minutes N`, default 15) and `tracing`
  *   run only if selected. `fault-tolerance` takes 25 minutes.
  * - `--systems coordinator,grape,maif`: the systems that `growth` measures.
- * - `--queues delayed,node,bullmq,pg-boss,cluster` and `--shapes single,batch,latency`: the servers and loads of `tasks`.
+ * - `--queues delayed,node,bullmq,pg-boss,cluster` and `--shapes single,chained,batch,latency,takeover`: the servers and loads of `tasks`.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).

@@ -1,4 +1,4 @@
-/** The Coordinator's task API, called with undici. Requests are spread over the addresses. */
+/** The Coordinator's task API, called with undici. Requests go to the leader, as the load balancer sends them. */
 import { requirePackage } from "./packages.ts";
 import { type ClientOptions, crash, type Payload, type QueueClient, queueName } from "./queue-client.ts";
 
@@ -6,6 +6,10 @@ interface ClaimedTask {
   id: string;
   payload: Payload;
   claim: { fencing_token: number };
+}
+
+interface Claimed {
+  tasks: ClaimedTask[];
 }
 
 /** The part of undici that the benchmark uses. */
@@ -19,38 +23,42 @@ export function connectCoordinator({
   addresses,
   workers,
   batchSize,
+  isChained,
   onClaimed,
   onCompleted,
 }: ClientOptions): QueueClient {
   const undici = requirePackage("undici") as { Pool: new (address: string) => Pool };
-  const pools = addresses.map((address) => new undici.Pool(address));
-  const call = async (client: number, route: string, json?: object): Promise<unknown> => {
+  const pool = new undici.Pool(addresses[0] ?? "");
+  const call = async (route: string, json?: object): Promise<unknown> => {
     const path = `/api/v1/tasks${route}`;
     const request = json === undefined ? { method: "GET" } : { method: "POST", headers, body: JSON.stringify(json) };
-    const { statusCode, body } = await (pools[client % pools.length] as Pool).request({ path, ...request });
+    const { statusCode, body } = await pool.request({ path, ...request });
     if (statusCode >= 300) throw new Error(`${path} responded with ${statusCode}: ${await body.text()}`);
     return body.json();
   };
-  const complete = async (worker: number, { id, payload, claim }: ClaimedTask): Promise<void> => {
-    onClaimed(payload);
-    await call(worker, `/${id}/complete`, { fencing_token: claim.fencing_token });
-    onCompleted(payload);
+  /** @returns the next tasks */
+  const complete = async (tasks: readonly ClaimedTask[], claim: object): Promise<ClaimedTask[]> => {
+    for (const { payload } of tasks) onClaimed(payload);
+    const results = tasks.map(({ id, claim: { fencing_token } }) => ({ id, fencing_token }));
+    const next = isChained
+      ? ((await call("/complete", { results, claim })) as Claimed).tasks
+      : await Promise.all(results.map(({ id, ...body }) => call(`/${id}/complete`, body))).then(() => []);
+    for (const { payload } of tasks) onCompleted(payload);
+    return next;
   };
   const work = async (worker: number): Promise<never> => {
-    const claim = { worker_id: `worker-${worker}`, types: [queueName], limit: batchSize, wait_seconds: 10 };
+    const claim = { worker_id: `worker-${worker}`, types: [queueName], limit: batchSize };
     for (;;) {
-      const { tasks } = (await call(worker, "/claim", claim)) as { tasks: ClaimedTask[] };
-      await Promise.all(tasks.map((task) => complete(worker, task)));
+      let { tasks } = (await call("/claim", { ...claim, wait_seconds: 10 })) as Claimed;
+      while (tasks.length > 0) tasks = await complete(tasks, claim);
     }
   };
   for (let worker = 0; worker < workers; worker += 1) work(worker).catch(crash);
-  let submissions = 0;
   return {
     submit: (payloads) => {
       const tasks = payloads.map((payload) => ({ type: queueName, payload }));
-      submissions += 1;
-      return batchSize === 1 ? call(submissions, "", tasks[0]) : call(submissions, "/batch", { tasks });
+      return batchSize === 1 ? call("", tasks[0]) : call("/batch", { tasks });
     },
-    countCompleted: async () => ((await call(0, "/stats")) as { counts: { completed: number } }).counts.completed,
+    countCompleted: async () => ((await call("/stats")) as { totals: { complete: number } }).totals.complete,
   };
 }

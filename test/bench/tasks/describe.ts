@@ -1,6 +1,7 @@
 /** Formats the report of the task benchmark. */
 import { percentile } from "../measure.ts";
 import { describeDisturbance, formatRow, type LoadStats, medianRatio, type Rounds } from "../rounds.ts";
+import { openTasks } from "./takeover.ts";
 import type { TasksReport } from "./tasks.ts";
 
 type Column = readonly [title: string, read: (stats: LoadStats) => number];
@@ -16,11 +17,12 @@ const latencyColumns: readonly Column[] = [
   ["p99 ms", (stats) => stats.p99Milliseconds],
 ];
 
-/** Ratios of cycles per second. */
+/** Ratios of cycles per second, with the lowest that is wanted for each shape. */
 const targets = [
-  { of: "node", to: "pg-boss", title: "one node to pg-boss", min: 2 },
-  { of: "node", to: "bullmq", title: "one node to BullMQ", min: 1 },
-  { of: "cluster", to: "node", title: "three members to one node", min: 0.4 },
+  { of: "node", to: "bullmq", title: "one node to BullMQ", min: { single: 0.4, chained: 0.55, batch: 1 } },
+  { of: "node", to: "pg-boss", title: "one node to pg-boss", min: { single: 2.5, chained: 3.5, batch: 1 } },
+  { of: "cluster", to: "bullmq", title: "three members to BullMQ", min: { single: 0.2, chained: 0.3, batch: 0.55 } },
+  { of: "cluster", to: "pg-boss", title: "three members to pg-boss", min: { single: 1.4, chained: 2, batch: 0.55 } },
   { of: "node", to: "delayed", title: "slowdown by a million delayed tasks", max: 1.5 },
 ];
 
@@ -32,11 +34,13 @@ function formatTable(title: string, measured: Rounds, columns: readonly Column[]
   return ["", title, formatRow(["", ...columns.map(([name]) => name)]), ...rows, describeDisturbance(measured)];
 }
 
-function describeThroughput(title: string, measured: Rounds | undefined): string[] {
+function describeThroughput(title: string, report: TasksReport, shape: "single" | "chained" | "batch"): string[] {
+  const measured = report[shape];
   if (measured === undefined) return [];
   const ratios = targets
     .filter(({ of, to }) => measured.names.includes(of) && measured.names.includes(to))
-    .map(({ of, to, title: name, min = 0, max }) => {
+    .map(({ of, to, title: name, min: minimums, max }) => {
+      const min = minimums?.[shape] ?? 0;
       const ratio = medianRatio(measured, "perSecond", of, to);
       const isMet = ratio >= min && ratio <= (max ?? Infinity);
       return `  ${name}: ${ratio}x (target ${max === undefined ? min : `at most ${max}`}x${isMet ? "" : ", missed"})`;
@@ -44,12 +48,20 @@ function describeThroughput(title: string, measured: Rounds | undefined): string
   return [...formatTable(`${title}, ${measured.clients} workers`, measured, throughputColumns), ...ratios];
 }
 
-export function describeTasks({ single, batch, latency, failures }: TasksReport): string {
+export function describeTasks(report: TasksReport): string {
+  const { latency, takeover, failures } = report;
   return [
     "Task cycles: submit, claim, complete. CPU seconds are those of the servers and the client together",
-    ...describeThroughput("One task per request", single),
-    ...describeThroughput("Batches of 10", batch),
+    ...describeThroughput("One task per request", report, "single"),
+    ...describeThroughput("A completion claims the next task", report, "chained"),
+    ...describeThroughput("Batches of 10", report, "batch"),
     ...(latency === undefined ? [] : formatTable("From submission to a waiting worker", latency, latencyColumns)),
+    ...(takeover === undefined
+      ? []
+      : [
+          `\nWith ${openTasks.pending} pending and ${openTasks.running} running tasks, a new owner serves ${takeover.milliseconds} ms after the election ` +
+            `(target 2000), and needs ${takeover.addedMegabytes} MB more memory (target 100)`,
+        ]),
     ...Object.entries(failures).map(([name, error]) => `\n${name} FAILED, so its figures are invalid: ${error}`),
   ].join("\n");
 }

@@ -6,7 +6,7 @@ import { sumCpuSeconds } from "../rounds.ts";
 import type { ClientOptions, QueueClient } from "./queue-client.ts";
 import type { QueueServer } from "./servers.ts";
 
-export interface LoadRequest extends Pick<ClientOptions, "workers" | "batchSize" | "isIdle"> {
+export interface LoadRequest extends Pick<ClientOptions, "workers" | "batchSize" | "isChained" | "isIdle"> {
   server: QueueServer;
   seconds: number;
 }
@@ -85,7 +85,7 @@ await runCycles(client, seconds);
 const processorSeconds = toSeconds(process.cpuUsage(clientBefore));
 const took = (performance.now() - begin) / 1_000;
 const serverSeconds = (await sumCpuSeconds(server.pids)) - serverBefore;
-assert.equal((await client.countCompleted()) - completedBefore, submitted, "the server must keep every completed task");
+assert.equal((await client.countCompleted()) - completedBefore, submitted, "the server must have completed every task");
 const cycles = latencies.length;
 const measurement: Measurement = {
   answered: cycles,

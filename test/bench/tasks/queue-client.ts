@@ -10,6 +10,8 @@ export interface ClientOptions {
   workers: number;
   /** Tasks per submission and per claim. */
   batchSize: number;
+  /** Whether a completion also claims the next tasks. Only the Coordinator has the choice. */
+  isChained: boolean;
   /** Whether the queue is usually empty, so that a worker must be woken. */
   isIdle: boolean;
   onClaimed: (payload: Payload) => void;
@@ -20,7 +22,7 @@ export interface ClientOptions {
 /** Its workers run until the process exits. Any failure ends the process. */
 export interface QueueClient {
   submit: (payloads: readonly Payload[]) => Promise<unknown>;
-  /** Returns the number of completed tasks that the server has stored. */
+  /** Returns the number of tasks that the server has completed. */
   countCompleted: () => Promise<number>;
 }
 

@@ -14,11 +14,18 @@ import { queueName } from "./queue-client.ts";
 
 export interface QueueServer {
   client: "coordinator" | "bullmq" | "pg-boss";
+  /** The leader is the first. */
   addresses: string[];
   pids: number[];
 }
 
-const tasks = { max_queued: 2_000_000, retention: { max_finished_tasks: 10_000_000 } };
+/** The warm-up reaches this limit, so that each measured cycle also removes a task and its records. */
+export const retainedTasks = 20_000;
+
+const tasks = {
+  max_queued: 2_000_000,
+  retention: { max_finished_tasks: retainedTasks, max_operations: 2 * retainedTasks },
+};
 const delayedTasks = 1_000_000;
 const postgresVersions = "/usr/lib/postgresql";
 const nobody = 65_534;
@@ -47,26 +54,24 @@ export async function startNode(resources: AsyncDisposableStack, program: string
   return startNodes(resources, [setup], program);
 }
 
+export async function submitMany(
+  address: string | undefined,
+  count: number,
+  fields = (_index: number) => ({}),
+): Promise<void> {
+  const payload = { text: "x".repeat(90) };
+  const batch = Array.from({ length: 1_000 }, (_, index) => ({ type: queueName, payload, ...fields(index) }));
+  const request = { method: "POST", body: { tasks: batch }, timeout: 60_000 };
+  for (let submitted = 0; submitted < count; submitted += batch.length) {
+    const { status, body } = await requestJson(`${address ?? ""}/api/v1/tasks/batch`, request);
+    assert.equal(status, 200, JSON.stringify(body));
+  }
+}
+
 /** The delayed tasks have the type of the measured ones, and are due on the next day. */
 export async function startDelayedNode(resources: AsyncDisposableStack, program: string): Promise<QueueServer> {
   const server = await startNode(resources, program);
-  const url = `${server.addresses[0] ?? ""}/api/v1/tasks`;
-  const payload = { text: "x".repeat(90) };
-  const batch = Array.from({ length: 1_000 }, (_, index) => ({
-    type: queueName,
-    payload,
-    delay_seconds: 86_400 + index,
-  }));
-  for (let count = 0; count < delayedTasks; count += batch.length) {
-    const { status, body } = await requestJson(`${url}/batch`, {
-      method: "POST",
-      body: { tasks: batch },
-      timeout: 60_000,
-    });
-    if (status >= 300) throw new Error(`a batch of delayed tasks got status ${status}: ${JSON.stringify(body)}`);
-  }
-  const { counts } = (await requestJson(`${url}/stats`)).body as { counts: { scheduled: number } };
-  assert.equal(counts.scheduled, delayedTasks);
+  await submitMany(server.addresses[0], delayedTasks, (index) => ({ delay_seconds: 86_400 + index }));
   return server;
 }
 
@@ -76,7 +81,14 @@ export async function startCluster(resources: AsyncDisposableStack, program: str
   const consensus = { heartbeat_interval: undefined, election_timeout: undefined };
   const { members, remove } = await createCluster(3, { consensus, tasks });
   resources.defer(remove);
-  return startNodes(resources, members, program);
+  const { client, addresses, pids } = await startNodes(resources, members, program);
+  const leader = await until("a member leads", 60_000, async () => {
+    const responses = await Promise.all(addresses.map((address) => requestJson(`${address}/api/v1/cluster/leader`)));
+    const index = responses.findIndex(({ body }) => (body as { is_self?: boolean }).is_self === true);
+    return index === -1 ? undefined : index;
+  });
+  const rotate = <Item>(items: Item[]): Item[] => [...items.slice(leader), ...items.slice(0, leader)];
+  return { client, addresses: rotate(addresses), pids: rotate(pids) };
 }
 
 export async function startRedis(resources: AsyncDisposableStack): Promise<QueueServer> {

@@ -5,7 +5,16 @@ import type { Measurement } from "../measure.ts";
 import { type CustomScenario, manyClients, type Rounds, runRounds } from "../rounds.ts";
 import type { LoadRequest } from "./load.ts";
 import { installPackages } from "./packages.ts";
-import { type QueueServer, startCluster, startDelayedNode, startNode, startPostgres, startRedis } from "./servers.ts";
+import {
+  type QueueServer,
+  retainedTasks,
+  startCluster,
+  startDelayedNode,
+  startNode,
+  startPostgres,
+  startRedis,
+} from "./servers.ts";
+import { measureTakeover, type Takeover } from "./takeover.ts";
 
 const starters = {
   delayed: startDelayedNode,
@@ -16,24 +25,26 @@ const starters = {
 };
 
 const shapes = {
-  single: { workers: manyClients, batchSize: 1, isIdle: false },
-  batch: { workers: manyClients, batchSize: 10, isIdle: false },
-  latency: { workers: 1, batchSize: 1, isIdle: true },
+  single: { workers: manyClients, batchSize: 1, isChained: false, isIdle: false },
+  chained: { workers: manyClients, batchSize: 1, isChained: true, isIdle: false },
+  batch: { workers: manyClients, batchSize: 10, isChained: true, isIdle: false },
+  latency: { workers: 1, batchSize: 1, isChained: false, isIdle: true },
 };
 
 export const queueNames = Object.keys(starters) as (keyof typeof starters)[];
-export const shapeNames = Object.keys(shapes) as (keyof typeof shapes)[];
+export const shapeNames = [...Object.keys(shapes), "takeover"] as (keyof typeof shapes | "takeover")[];
 
 export interface TasksReport extends Partial<Record<keyof typeof shapes, Rounds>> {
   /** By queue. A queue is not measured after a failure, because tasks are left in it. */
   failures: Record<string, string>;
+  takeover?: Takeover;
 }
 
 interface TasksOptions {
   seconds: number;
   program: string;
   queues: readonly (keyof typeof starters)[];
-  shapes: readonly (keyof typeof shapes)[];
+  shapes: typeof shapeNames;
 }
 
 const warmUpSeconds = 3;
@@ -64,15 +75,20 @@ export async function measureTasks({ seconds, program, queues, shapes: selected 
   await installPackages();
   await using resources = new AsyncDisposableStack();
   const report: TasksReport = { failures: {} };
+  if (selected.includes("takeover")) report.takeover = await measureTakeover(program);
+  const loads = selected.filter((name) => name !== "takeover");
   const servers = new Map<string, QueueServer>();
-  for (const name of queues) {
+  for (const name of loads.length > 0 ? queues : []) {
     const server = await starters[name](resources, program);
     servers.set(name, server);
     // For attaching a profiler.
     process.stderr.write(`${name}: ${server.addresses.join(" ")}, PID ${server.pids.join(" ")}\n`);
-    await runLoad(name, { ...shapes.single, server, seconds: warmUpSeconds }, report);
+    const warmUp = { server, seconds: warmUpSeconds };
+    for (let cycles = 0; cycles < retainedTasks && !(name in report.failures);)
+      cycles += (await runLoad(name, { ...shapes.batch, ...warmUp }, report)).answered;
+    await runLoad(name, { ...shapes.single, ...warmUp }, report);
   }
-  for (const shapeName of selected) {
+  for (const shapeName of loads) {
     const shape = shapes[shapeName];
     const scenarios = [...servers].map(([name, server]): CustomScenario => ({
       name,
