@@ -82,7 +82,8 @@ function probes(node: PlannedNode) {
   const alive = { ...get("/api/v1/health"), timeoutSeconds: 5 };
   return {
     startupProbe: { ...alive, periodSeconds: 2, failureThreshold: 150 },
-    livenessProbe: { ...alive, periodSeconds: 10, failureThreshold: 6 },
+    // A hung node would use the pod's whole grace period, and the kubelet would not act on a deletion before its end.
+    livenessProbe: { ...alive, periodSeconds: 10, failureThreshold: 6, terminationGracePeriodSeconds: 30 },
     readinessProbe: {
       // The disruption budget counts ready pods, so a member without its copies must not be one.
       ...get(hasMemberCopies(getWorkload(node.config.system).data) ? "/api/v1/ready?copies=all" : "/api/v1/ready"),

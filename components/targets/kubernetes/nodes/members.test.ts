@@ -74,7 +74,12 @@ test("a pod starts the node with its config files in precedence order, and has p
   const get = (path: string) => ({ httpGet: { path, port: "api", scheme: "HTTP" } });
   const alive = { ...get("/api/v1/health"), timeoutSeconds: 5 };
   assert.deepEqual(startupProbe, { ...alive, periodSeconds: 2, failureThreshold: 150 });
-  assert.deepEqual(livenessProbe, { ...alive, periodSeconds: 10, failureThreshold: 6 });
+  assert.deepEqual(livenessProbe, {
+    ...alive,
+    periodSeconds: 10,
+    failureThreshold: 6,
+    terminationGracePeriodSeconds: 30,
+  });
   assert.deepEqual(readinessProbe, {
     ...get("/api/v1/ready"),
     periodSeconds: 5,
