@@ -7,7 +7,7 @@ import { type Page, pagesWithPrefix } from "../store/pages.ts";
 import type { Store } from "../store/store.ts";
 
 /** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
-const replicated: readonly { prefix: string; isClientWrite: ReplicatedKeyspace["isClientWrite"] }[] = [
+const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite" | "formatValue">[] = [
   { prefix: "kv/", isClientWrite: () => true },
   // Read-only mode and the deletion pause must survive a failover.
   { prefix: readOnlyKey, isClientWrite: () => false },
@@ -21,6 +21,10 @@ export const replicatedPrefixes: readonly string[] = replicated.map(({ prefix })
 /** @param value null if the key was deleted */
 export function isClientWrite(key: string, value: string | null): boolean {
   return replicated.some((keyspace) => key.startsWith(keyspace.prefix) && keyspace.isClientWrite(key, value));
+}
+
+export function formatValue(key: string, value: string): string {
+  return replicated.find(({ prefix }) => key.startsWith(prefix))?.formatValue?.(key, value) ?? value;
 }
 
 export function isReplicated(key: string): boolean {

@@ -4,7 +4,7 @@ import type { z } from "zod";
 import { getPrefixEnd } from "../store/keys.ts";
 import type { Store } from "../store/store.ts";
 import { pagesWithPrefix } from "../store/pages.ts";
-import { isClientWrite } from "./replicated-keys.ts";
+import { formatValue, isClientWrite } from "./replicated-keys.ts";
 import type { ReplicaWriter } from "./replica-writer.ts";
 import type { Change, unreplicatedWritesSchema } from "./schemas.ts";
 
@@ -67,12 +67,12 @@ export async function listUnreplicated(store: Store, cursor = ""): Promise<z.out
   const { entries, more } = await store.range({ ...interval, limit: pageWrites });
   const names = entries.map(({ key }) => key.slice(keysPrefix.length));
   const writes = await Promise.all(
-    names.map(async (name, index) => ({
-      epoch: Number.parseInt(name, 10),
-      key: entries[index]?.value ?? "",
-      uncertain: (await store.get(certainPrefix + name)) === null,
-      value: (await store.get(valuesPrefix + name))?.value ?? null,
-    })),
+    names.map(async (name, index) => {
+      const key = entries[index]?.value ?? "";
+      const stored = await store.get(valuesPrefix + name);
+      const uncertain = (await store.get(certainPrefix + name)) === null;
+      return { epoch: Number.parseInt(name, 10), key, uncertain, value: stored && formatValue(key, stored.value) };
+    }),
   );
   return { writes, next_cursor: more ? (names.at(-1) ?? null) : null };
 }

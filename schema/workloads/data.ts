@@ -21,6 +21,8 @@ export interface ReplicatedKeyspace extends KeyspaceBase {
    * @param value null if the key was deleted
    */
   isClientWrite: (key: string, value: string | null) => boolean;
+  /** Returns a value as that list shows it. Default: as it is stored. */
+  formatValue?: (key: string, value: string) => string;
 }
 
 /** The keys with one prefix in the cluster's store. */

@@ -5,24 +5,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { assertCounts, type Task, TaskClient } from "./support.ts";
+import { assertCounts, readSlots, TaskClient } from "./support.ts";
 
 const everySecond = { cron: "* * * * * *", time_zone: "America/New_York", missed_slots: "all" };
-
-/** Waits until the schedule has caught up, and asserts that it has one task for each second. */
-async function readSlots(client: TaskClient): Promise<Task[]> {
-  const now = Date.now();
-  const tasks = await until("the schedule has caught up", 180_000, async () => {
-    const found = await client.list("type=tick");
-    return Date.parse(found.at(-1)?.labels["slot"] ?? "") >= now ? found : undefined;
-  });
-  const slots = tasks.map(({ labels }) => Date.parse(labels["slot"] ?? ""));
-  assert.deepEqual(
-    slots,
-    slots.map((_, index) => (slots[0] ?? 0) + index * 1000),
-  );
-  return tasks;
-}
 
 test("each slot fires once and a concurrency limit holds while the leader is killed three times", async (t) => {
   const running = await RunningCluster.start(t, 3, { tasks: { heartbeat_timeout: "5s", retry: { max_attempts: 10 } } });

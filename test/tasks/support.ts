@@ -73,3 +73,18 @@ export async function assertCounts(nodes: readonly { url: string }[], type: stri
       assert.equal(count, byStatus[status]?.length ?? 0, `${type} ${status}`);
   }
 }
+
+/** Waits until the schedule has caught up, and asserts that it has one task for each second. */
+export async function readSlots(client: TaskClient): Promise<Task[]> {
+  const now = Date.now();
+  const tasks = await until("the schedule has caught up", 180_000, async () => {
+    const found = await client.list("type=tick");
+    return Date.parse(found.at(-1)?.labels["slot"] ?? "") >= now ? found : undefined;
+  });
+  const slots = tasks.map(({ labels }) => Date.parse(labels["slot"] ?? ""));
+  assert.deepEqual(
+    slots,
+    slots.map((_, index) => (slots[0] ?? 0) + index * 1000),
+  );
+  return tasks;
+}
