@@ -1,4 +1,5 @@
 /** Passes clients' requests to another node, and returns its responses. That node checks the client's credential again. */
+import { setTimeout as delay } from "node:timers/promises";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { FastifyReply, FastifyRequest } from "fastify";
@@ -13,6 +14,9 @@ import type { ClusterNode, PeerTransport, WorkloadContext } from "../workloads/w
 import { PeerAgent } from "./peer-auth/peer-agent.ts";
 import { forwardingHeader } from "./peer-auth/peer-authenticator.ts";
 
+/** The forwarding node delays the response by this many milliseconds. */
+const holdHeader = "x-quorumkit-hold";
+
 /** They describe one connection, or this node has already checked them. */
 const unforwardedHeaders = new Set([
   "connection",
@@ -20,6 +24,7 @@ const unforwardedHeaders = new Set([
   "date",
   "expect",
   "forwarded",
+  holdHeader,
   "host",
   "keep-alive",
   "origin",
@@ -31,9 +36,6 @@ const unforwardedHeaders = new Set([
   "x-forwarded-host",
   "x-forwarded-proto",
 ]);
-
-/** The other node has not begun to work on the request. */
-const unservedCodes = new Set(["not-ready", "shutting-down"]);
 
 /** How long the requests to a node that no longer gets any may take. It may be hung or partitioned. */
 const abandonMilliseconds = 2_000;
@@ -71,7 +73,8 @@ export class RequestForwarder {
       const dispatcher = await this.#agent.get(this.#peers.tls, this.#config().network);
       const { statusCode, headers, body } = await send(apiUrl + request.originalUrl, { ...options, dispatcher });
       const bytes = Buffer.from(await body.arrayBuffer());
-      if (statusCode === 503 && unservedCodes.has(parseProblem(parseJson(bytes.toString())).code ?? "")) return false;
+      if (statusCode >= 400 && isUnserved(bytes)) return false;
+      if (holdHeader in headers) await delay(Number(headers[holdHeader]));
       void reply.code(statusCode).headers(filterHeaders(headers)).send(bytes);
       return true;
     } catch (error) {
@@ -100,6 +103,20 @@ export class RequestForwarder {
       [forwardingHeader]: this.#peers.signForwarding(request),
     };
   }
+}
+
+/** For a forwarded long poll, returns a function that makes it wait on the node that has forwarded it instead of this one. */
+export function getRemoteHold(reply: FastifyReply): ((milliseconds: number) => void) | undefined {
+  if (!(forwardingHeader in reply.request.headers)) return undefined;
+  return (milliseconds) => void reply.header(holdHeader, String(milliseconds));
+}
+
+/** Whether the other node rejected the request for a reason that does not apply to the client. */
+function isUnserved(body: Buffer): boolean {
+  const { code, detail = "" } = parseProblem(parseJson(body.toString()));
+  // A node of an earlier release takes this node's address for the client's.
+  if (code === "forbidden") return / is not (?:in security\.client_networks|allowed from )/.test(detail);
+  return code === "not-ready" || code === "shutting-down";
 }
 
 function filterHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): Record<string, string> {

@@ -18,7 +18,7 @@ const security = {
 };
 
 test("a follower forwards to the owner, and serves again after the owner has hung", async (t) => {
-  const running = await RunningCluster.start(t, 3, { security });
+  const running = await RunningCluster.start(t, 3, { security, network: { max_concurrent_connections: 20 } });
   const agent = new Agent({ localAddress: "127.0.0.9" });
   const send = (id: string, key: keyof typeof keys, path: string, body?: object, more = {}) => {
     const headers = { authorization: `Bearer ${keys[key]}`, ...more };
@@ -46,6 +46,13 @@ test("a follower forwards to the owner, and serves again after the owner has hun
   assert.equal((await send(follower, "typed", "tasks", { type: "other" })).status, 403);
   const forged = { "x-quorumkit-forwarded": `${Date.now()} ${"a".repeat(43)} 127.0.0.9` };
   assert.equal((await send(leader, "near", "tasks", { type: "other" }, forged)).status, 503);
+
+  // More long polls than the owner alone may hold.
+  const polls = running
+    .others(leader)
+    .flatMap((id) => Array.from({ length: 7 }, () => send(id, "typed", "tasks/claim", { ...claim, wait_seconds: 2 })));
+  for (const response of await Promise.all(polls))
+    assert.partialDeepStrictEqual(response, { status: 200, body: { tasks: [] } });
 
   // Its etcd keeps leading.
   running.process(leader).kill("SIGSTOP");

@@ -2,6 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
+import { getRemoteHold } from "../../cluster/request-forwarder.ts";
 import { jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
@@ -49,7 +50,10 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       },
     },
     async (request, reply) => {
-      const tasks = await dispatcher.claim(await parseClaim(request, request.body, deps));
+      const tasks = await dispatcher.claim({
+        ...(await parseClaim(request, request.body, deps)),
+        hold: getRemoteHold(reply),
+      });
       return sendJson(reply, buildJsonObject({}, { tasks: formatClaimed(tasks) }));
     },
   );

@@ -19,6 +19,8 @@ export interface ClaimRequest extends ClaimTerms {
   readonly wait: number;
   /** Aborts if the client disconnects or is rejected from now on. In the latter case the reason is the ApiProblem. */
   readonly signal?: AbortSignal | undefined;
+  /** Set if another node has forwarded the request, and can delay its empty response. */
+  readonly hold?: ((milliseconds: number) => void) | undefined;
 }
 
 interface Waiter {
@@ -29,13 +31,16 @@ interface Waiter {
   readonly finish: (problem?: unknown) => void;
   /** Its wait has timed out, so it takes what is available and returns. */
   timedOut: boolean;
-  /** Too many requests are already waiting, so it takes what is available or is rejected. */
+  /** Too many requests are already waiting, so it takes what is available or is rejected or held. */
   readonly overLimit: boolean;
 }
 
 interface DispatcherDeps extends TaskContext {
   service: TaskService;
 }
+
+/** A held request does not notice new tasks. */
+const maxHoldMilliseconds = 3_000;
 
 export class ClaimDispatcher {
   readonly #deps: DispatcherDeps;
@@ -59,6 +64,8 @@ export class ClaimDispatcher {
    * @throws ApiProblem `maintenance`; `overloaded` if too many requests are waiting
    */
   claim(request: ClaimRequest): Promise<readonly TaskState[]> {
+    // Forwarded requests must leave room for those that no other node can hold.
+    const maxWaiting = this.#deps.settings().maxWaiting / (request.hold === undefined ? 1 : 2);
     return new Promise((resolve, reject) => {
       const onTimeout = () => {
         this.#timeOut(waiter);
@@ -75,7 +82,7 @@ export class ClaimDispatcher {
         types: request.types,
         claimed: [],
         timedOut: request.wait <= 0 || this.#waitingEnded,
-        overLimit: request.wait > 0 && this.waiting >= this.#deps.settings().maxWaiting,
+        overLimit: request.wait > 0 && this.waiting >= maxWaiting,
         finish: (problem) => {
           clearTimeout(timer);
           request.signal?.removeEventListener("abort", onAbort);
@@ -183,7 +190,11 @@ export class ClaimDispatcher {
   #settle(waiter: Waiter, { mayGetMore }: Assignment): void {
     if (mayGetMore) this.#waiters.wake(waiter);
     else if (waiter.claimed.length > 0 || waiter.timedOut) waiter.finish();
-    else if (waiter.overLimit) waiter.finish(createTooManyWaitersError(this.#deps.settings().maxWaiting));
+    else if (waiter.overLimit) {
+      const { hold, wait } = waiter.request;
+      hold?.(Math.min(wait, maxHoldMilliseconds));
+      waiter.finish(hold === undefined ? createTooManyWaitersError(this.#deps.settings().maxWaiting) : undefined);
+    }
   }
 
   /** Releases a claim whose client has disconnected. If that fails, the claim expires. */

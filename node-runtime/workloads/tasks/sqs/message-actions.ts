@@ -1,6 +1,7 @@
 /** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
 import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod";
+import { getRemoteHold } from "../../../cluster/request-forwarder.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { NoQuorumError, StoreUnavailableError } from "../../../store/errors.ts";
@@ -86,6 +87,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
           // Otherwise one response could contain a message twice.
           lease: Math.max(lease, 1_000),
           signal: request.signal,
+          hold: getRemoteHold(call.reply),
         });
         if (lease === 0)
           await Promise.allSettled(tasks.map(({ task, claim }) => makeVisible(call, task.id, claim?.token ?? 0)));
