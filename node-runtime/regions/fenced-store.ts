@@ -35,7 +35,8 @@ export function fencedStore(store: Store, fence: Fence): Store {
   return forwardingStore(store, overrides, 1);
 }
 
-async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], else: otherwise = [] }: TxnRequest) {
+async function fencedTxn(store: Store, fence: Fence, request: TxnRequest) {
+  const { compare = [], else: otherwise = [] } = request;
   if (otherwise.some(({ operation }) => operation !== "get" && operation !== "range")) {
     throw new Error("`else` also runs if the region is not the primary, so it must only read");
   }
@@ -43,8 +44,8 @@ async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], 
   if (held === undefined) throw fence.rejection("not-applied");
   const shift = fence.shift();
   const { succeeded, revision, results } = await store.txn({
+    ...request,
     compare: [...compare.map((each) => unshifted(each, shift)), stateUnchanged(held)],
-    then,
     else: [...otherwise, { operation: "get", key: stateKey }],
   });
   const state = succeeded ? undefined : results.at(-1);

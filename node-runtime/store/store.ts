@@ -124,6 +124,8 @@ export interface TxnRequest {
   readonly else?: readonly Operation[];
   /** For replication: a full standby must apply the writes that precede the primary's deletions. */
   readonly ignoresSizeLimit?: true;
+  /** Applies `bulkLimits` instead of `limits.maximumOperations`. */
+  readonly isBulk?: true;
 }
 
 /** One result per executed operation, in order. `previous` is null or empty unless it was requested. */

@@ -159,14 +159,13 @@ function checkDuplicates(list: string, operations: readonly Operation[]): void {
 function checkList<Item>(
   list: string,
   items: readonly Item[] | undefined,
+  maximum: number,
   check: (field: string, item: Item) => number,
 ): number {
   if (items === undefined) return 0;
   const isList: boolean = Array.isArray(items);
   if (!isList) throw createInvalidRequestError(list, items, "a list");
-  if (items.length > storeLimits.maximumOperations) {
-    throw new TooManyOperationsError(list, items.length, storeLimits.maximumOperations);
-  }
+  if (items.length > maximum) throw new TooManyOperationsError(list, items.length, maximum);
   return items.reduce((bytes: number, item: Item, index) => bytes + check(`${list}[${index}]`, item), 0);
 }
 
@@ -176,10 +175,12 @@ function checkList<Item>(
  * @throws an error for the first problem found
  */
 export function checkTransaction(request: TxnRequest): number {
+  const { maximumOperations } = storeLimits;
+  const { conditions = maximumOperations, operations = maximumOperations } = request.isBulk ? bulkLimits : {};
   const bytes =
-    checkList("compare", request.compare, checkCompare) +
-    checkList("then", request.then, checkOperation) +
-    checkList("else", request.else, checkOperation);
+    checkList("compare", request.compare, conditions, checkCompare) +
+    checkList("then", request.then, operations, checkOperation) +
+    checkList("else", request.else, conditions, checkOperation);
   if (bytes > storeLimits.maximumTransactionBytes) {
     throw new TransactionTooLargeError(bytes, storeLimits.maximumTransactionBytes);
   }
@@ -195,3 +196,9 @@ export const storeLimits: StoreLimits = {
   maximumOperations: 128,
   maximumTransactionBytes: 1280 * 1024,
 };
+
+/**
+ * A bulk transaction trades items of `compare` and `else` for those of `then`. etcd limits the sum of the longest lists on each
+ * level of nesting, so `then` fits in nested transactions.
+ */
+export const bulkLimits = { conditions: 64, operations: 1_024 };

@@ -12,7 +12,7 @@ const keys = { near: "the-key-of-one-address-0123456789", typed: "the-key-of-one
 const security = {
   auth: { enabled: true },
   api_keys: [
-    { name: "near", key: keys.near, permissions, allowed_from: ["127.0.0.9/32"] },
+    { name: "near", key: keys.near, permissions, ip_allowlist: ["127.0.0.9/32"] },
     { name: "typed", key: keys.typed, permissions, task_types: ["report"] },
   ],
 };

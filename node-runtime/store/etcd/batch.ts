@@ -1,6 +1,7 @@
 /** Combines several client transactions into one etcd transaction and splits its response. */
 import { compareKeys, intervalContains, type KeyInterval, toKeyInterval } from "../keys.ts";
 import type { Operation, TxnRequest, TxnResult } from "../store.ts";
+import { bulkLimits } from "../validate.ts";
 import { isEmptyInterval, toCompare, toRequestOp, toResult } from "./convert.ts";
 import type { TxnRequest as WireRequest, TxnResponse as WireResponse } from "./generated/messages.ts";
 
@@ -63,10 +64,20 @@ export class BatchSize {
   }
 }
 
+/** Such a transaction never shares a batch. */
+function needsNesting(operations: readonly Operation[]): boolean {
+  return operations.length > maximumBatchOperations;
+}
+
 function toWire({ compare = [], then = [], else: otherwise = [] }: TxnRequest): WireRequest {
+  const operations = then.map(toRequestOp);
+  const size = maximumBatchOperations - bulkLimits.conditions;
+  const nest = (_: unknown, index: number) => ({
+    request_txn: { success: operations.slice(index * size, (index + 1) * size) },
+  });
   return {
     compare: compare.map(toCompare),
-    success: then.map(toRequestOp),
+    success: needsNesting(then) ? Array.from({ length: Math.ceil(then.length / size) }, nest) : operations,
     failure: compare.length === 0 ? [] : otherwise.map(toRequestOp),
   };
 }
@@ -84,7 +95,10 @@ export function encodeBatch(requests: readonly TxnRequest[]): WireRequest {
 
 function toTxnResult(request: TxnRequest, response: WireResponse, revision: number): TxnResult {
   const operations = (response.succeeded ? request.then : request.else) ?? [];
-  const results = operations.map((operation, index) => toResult(operation, response.responses[index]));
+  const responses = needsNesting(operations)
+    ? response.responses.flatMap((nested) => nested.response_txn?.responses ?? [])
+    : response.responses;
+  const results = operations.map((operation, index) => toResult(operation, responses[index]));
   return { succeeded: response.succeeded, revision, results };
 }
 

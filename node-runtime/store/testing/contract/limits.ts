@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import type { Operation } from "../../store.ts";
+import { bulkLimits } from "../../validate.ts";
 import { currentRevision, put, rejectsWith, withStore, type OpenStore } from "./harness.ts";
 
 export function describeLimits(open: OpenStore): void {
@@ -43,6 +44,18 @@ export function describeLimits(open: OpenStore): void {
       await rejectsWith("too_many_operations", store.txn({ compare: compares }));
       assert.equal((await store.txn({ compare: compares.slice(1) })).succeeded, true);
       assert.equal(await currentRevision(store), revision);
+    });
+
+    withStore(open, "commits a bulk transaction in one revision, or not at all", async (store) => {
+      const keys = Array.from({ length: bulkLimits.operations }, (_, index) => `k${index}`);
+      const then = keys.map((key): Operation => ({ operation: "put", key, value: key }));
+      const isNew = { key: "k0", target: "version", operator: "=", value: 0 } as const;
+      const request = { compare: Array<typeof isNew>(bulkLimits.conditions).fill(isNew), then, isBulk: true } as const;
+      await rejectsWith("too_many_operations", store.txn({ ...request, compare: [...request.compare, isNew] }));
+      const [first, second] = await Promise.all([store.txn(request), store.txn(request)]);
+      assert.deepEqual([first.results.length, second.succeeded], [keys.length, false]);
+      const { entries } = await store.range({ prefix: "k" });
+      assert.equal(entries.filter(({ modRevision }) => modRevision === first.revision).length, keys.length);
     });
 
     withStore(open, "allows one change per key in each branch of a transaction", async (store) => {

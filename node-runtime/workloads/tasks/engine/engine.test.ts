@@ -73,10 +73,10 @@ describe("after a failed commit", () => {
       (transactions += 1) === 2 ? timeout() : real.txn(request),
     );
     faults.isActive = false;
-    await Promise.all(Array.from({ length: 250 }, () => tasks.service.submit({ type: "build" }, "test")));
+    await Promise.all(Array.from({ length: 300 }, () => tasks.service.submit({ type: "build" }, "test")));
     faults.isActive = true;
-    const { length } = await claim(tasks, 250);
-    assert.ok(length > 0 && length < 250);
+    const { length } = await claim(tasks, 300);
+    assert.ok(length > 0 && length < 300);
     assert.equal((await recount(store)).running, 1 + length);
   });
 });

@@ -3,6 +3,7 @@
  * committed since the owner loaded its state. That needs no lease and no clock.
  */
 import type { Compare, Operation, Store } from "../../../store/store.ts";
+import { bulkLimits } from "../../../store/validate.ts";
 import { ledgerKey, ownerKey } from "../layout.ts";
 import {
   chunkKey,
@@ -31,8 +32,8 @@ export class FencedError extends Error {
   override readonly name = "FencedError";
 }
 
-/** The owner's key, its ledger and its log. */
-const reservedOperations = 3;
+/** For the owner's key, its ledger and its log, and for the conditions that the layers of the store add. */
+const reservedItems = 8;
 const recordBytes = 512;
 
 export class Fence {
@@ -77,16 +78,17 @@ export class Fence {
 
   /** Returns the end of the changes from `start` on that fit in one transaction. The store reports a single one that does not. */
   findTransactionEnd(changes: readonly Change[], start: number): number {
-    const { maximumOperations, maximumTransactionBytes } = this.#store.limits;
-    let operations = reservedOperations;
+    const maxBytes = this.#store.limits.maximumTransactionBytes / 2;
+    let operations = reservedItems;
+    let conditions = reservedItems;
     let bytes = 0;
-    for (let end = start; end < changes.length; end += 1) {
-      const change = changes[end];
-      if (change === undefined) break;
-      // A change has more operations than guards.
-      operations += change.operations.length + (change.ledgerUpdate === undefined ? 0 : 1);
+    for (const [index, change] of changes.slice(start).entries()) {
+      const ledgers = change.ledgerUpdate === undefined ? 0 : 1;
+      operations += change.operations.length + ledgers;
+      conditions += (change.guards?.length ?? 0) + ledgers;
       bytes += estimateBytes(change);
-      if (end > start && (operations > maximumOperations || bytes > maximumTransactionBytes / 2)) return end;
+      const fits = operations <= bulkLimits.operations && conditions <= bulkLimits.conditions && bytes <= maxBytes;
+      if (index > 0 && !fits) return start + index;
     }
     return changes.length;
   }
@@ -119,7 +121,7 @@ export class Fence {
       put(ledgerKey(id), JSON.stringify(ledger));
     }
     put(ownerKey, nodeId);
-    const { succeeded, revision } = await this.#store.txn({ compare, then: [...writes.values()] });
+    const { succeeded, revision } = await this.#store.txn({ compare, then: [...writes.values()], isBulk: true });
     if (!succeeded) throw new FencedError();
     this.#ownerRevision = this.revision = revision;
     for (const [id, ledger] of ledgers) this.#ledgers.set(id, { ledger, revision });
