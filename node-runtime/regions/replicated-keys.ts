@@ -7,7 +7,7 @@ import { type Page, pagesWithPrefix } from "../store/pages.ts";
 import type { Store } from "../store/store.ts";
 
 /** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
-const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite" | "formatValue">[] = [
+const replicated: readonly ({ prefix: string } & Pick<ReplicatedKeyspace, "isClientWrite" | "formatValue">)[] = [
   { prefix: "kv/", isClientWrite: () => true },
   // Read-only mode and the deletion pause must survive a failover.
   { prefix: readOnlyKey, isClientWrite: () => false },

@@ -106,7 +106,7 @@ describe("a batch", () => {
     store.txn = (request) =>
       (transactions += 1) === 2 ? Promise.reject(new NoQuorumError("no leader")) : txn(request);
     const response = await call(app, "POST", `${base}/batch`, {
-      tasks: Array.from({ length: 500 }, () => ({ type: "a" })),
+      tasks: Array.from({ length: 1_000 }, () => ({ type: "a" })),
     });
     assertRejected(response, 503, "no-quorum");
     const queued = (await tasks.reader.list({ limit: 1000, order: "ascending" })).tasks.map(({ task }) => task.id);
