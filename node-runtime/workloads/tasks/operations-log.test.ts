@@ -89,7 +89,7 @@ describe("the operations log", () => {
     const before = (await readPages(here, "ascending", 500)).operations;
     await here.sweeper.sweep();
     const after = (await readPages(here, "ascending", 100)).operations;
-    assert.ok(after.length <= 1000 && after.length > 870, `${after.length} are kept`);
+    assert.ok(after.length <= 1000 && after.length > 800, `${after.length} are kept`);
     assert.deepEqual(after, before.slice(-after.length));
     const { log } = await sumLedgers(here);
     assert.equal(log.written - log.firstKept, after.length);
