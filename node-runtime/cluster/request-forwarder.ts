@@ -55,10 +55,16 @@ export class RequestForwarder {
 
   /**
    * @param request of a route that is `forwarded`, with its body parsed
-   * @returns false if the request may be served elsewhere: it has had no effect, or it is a long poll
+   * @param isRepeatable whether it may be served elsewhere even if it may have had an effect
+   * @returns false if the request may be served elsewhere
    * @throws StoreUnavailableError if the response was lost
    */
-  async forward(request: FastifyRequest, reply: FastifyReply, { nodeId, apiUrl }: ClusterNode): Promise<boolean> {
+  async forward(
+    request: FastifyRequest,
+    reply: FastifyReply,
+    { nodeId, apiUrl }: ClusterNode,
+    isRepeatable: boolean,
+  ): Promise<boolean> {
     if (apiUrl === undefined) return false;
     const { waits, untimed } = request.routeOptions.config;
     const options = {
@@ -78,7 +84,7 @@ export class RequestForwarder {
       void reply.code(statusCode).headers(filterHeaders(headers)).send(bytes);
       return true;
     } catch (error) {
-      if (waits === true || isConnectError(error)) return false;
+      if (isRepeatable || isConnectError(error)) return false;
       const cause = describeRequestError(error);
       throw new StoreUnavailableError(`${nodeId} did not respond to the forwarded request: ${cause}`, "unknown");
     }

@@ -7,7 +7,7 @@ import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import type { Task } from "./support.ts";
 
-const permissions = ["worker", "submitter"];
+const permissions = ["worker", "submitter", "readonly"];
 const keys = { near: "the-key-of-one-address-0123456789", typed: "the-key-of-one-type-01234567890" };
 const security = {
   auth: { enabled: true },

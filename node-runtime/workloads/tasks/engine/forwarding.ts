@@ -16,7 +16,7 @@ export function forwardToOwner(app: FastifyInstance, ownership: Ownership, forwa
   const forward = async (request: FastifyRequest, reply: FastifyReply): Promise<boolean> => {
     for (let retries = 0; ownership.remote !== undefined; retries += 1) {
       const owner = ownership.remote;
-      if (await forwarder.forward(request, reply, owner)) return true;
+      if (await forwarder.forward(request, reply, owner, isLongPoll(request))) return true;
       if (!isOutdated(owner) || retries === upgradeRetries.count || reply.raw.closed) break;
       await delay(upgradeRetries.milliseconds);
     }
@@ -43,4 +43,14 @@ export function forwardToOwner(app: FastifyInstance, ownership: Ownership, forwa
     forwarder.abandon();
     done();
   });
+}
+
+/**
+ * A long poll must outlast a change of the owner, because a Celery worker exits if one fails. It has almost always been idle.
+ * If not, its lost claim expires, as it does if the client repeats the request.
+ */
+function isLongPoll({ routeOptions: { config }, body }: FastifyRequest): boolean {
+  return (
+    config.waits === true && (config.sigV4 === true || ((body as { wait_seconds?: number }).wait_seconds ?? 0) > 0)
+  );
 }
