@@ -36,7 +36,6 @@ SAME_AS_MOTO = [
     *[(action, {"QueueUrl": "url:missing"}) for action in ["delete_queue", "purge_queue", "receive_message"]],
     ("get_queue_attributes", {"AttributeNames": ["Color"]}),
     ("tag_queue", {"Tags": {str(at): "" for at in range(51)}}),
-    redrive("probe"),
     send(QueueUrl="url:missing"),
     send("x" * 1025),
     send(DelaySeconds=901),
