@@ -74,11 +74,12 @@ export class SortedKeys {
 
   /** Returns the index of the last block that starts at or before the key, or -1 if there is none. */
   #findBlock(key: string): number {
+    const compare = selectComparison(key);
     let low = 0;
     let high = this.#blocks.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareKeys(this.#blocks[middle]?.[0] ?? "", key) <= 0) low = middle + 1;
+      if (compare(this.#blocks[middle]?.[0] ?? "", key) <= 0) low = middle + 1;
       else high = middle;
     }
     return low - 1;
@@ -87,12 +88,20 @@ export class SortedKeys {
 
 /** Returns the position of the first key that is not less than `key`. */
 function lowerBound(block: readonly string[], key: string): number {
+  const compare = selectComparison(key);
   let low = 0;
   let high = block.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compareKeys(block[middle] ?? "", key) < 0) low = middle + 1;
+    if (compare(block[middle] ?? "", key) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
+}
+
+const compareUnits = (left: string, right: string): number => (left < right ? -1 : left === right ? 0 : 1);
+
+/** JavaScript's order is much faster, and differs only if both keys have a surrogate or a later code unit. */
+function selectComparison(key: string): typeof compareKeys {
+  return /[\ud800-\uffff]/.test(key) ? compareKeys : compareUnits;
 }

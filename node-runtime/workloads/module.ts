@@ -53,7 +53,7 @@ export interface RestoreNotice {
 }
 
 /** `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */
-export type MemoryProfile = "default" | "proxy" | "blobs";
+export type MemoryProfile = "default" | "queue" | "proxy" | "blobs";
 
 export interface AdminContext {
   nodeId: string;

@@ -3,6 +3,7 @@ import type { WorkloadModule } from "../module.ts";
 export const tasksModule: WorkloadModule = {
   system: "coordinator",
   load: async () => (await import("./index.ts")).createTasksWorkload,
+  memoryProfile: "queue",
   apiTags: [{ name: "tasks", description: "Tasks that workers claim, run and complete" }],
   loadRestoreNotice: async () => ({
     prefix: (await import("./layout.ts")).claimPrefix,
