@@ -3,7 +3,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { request as send } from "../common/connections.ts";
+import type { Dispatcher } from "undici";
+import { request as sendRequest } from "../common/connections.ts";
 import { describeRequestError } from "../common/http-client-helpers.ts";
 import { hasSigV4 } from "../http/access/sigv4.ts";
 import { getClientOrigin, originHeader } from "../http/client-origin.ts";
@@ -67,17 +68,10 @@ export class RequestForwarder {
   ): Promise<boolean> {
     if (apiUrl === undefined) return false;
     const { waits, untimed } = request.routeOptions.config;
-    const options = {
-      method: request.method,
-      headers: this.#createHeaders(request),
-      body: Buffer.isBuffer(request.body) ? request.body : (request.rawBody ?? null),
-      signal: waits === true || untimed === true ? createClientSignal(reply) : null,
-      // The certificate must match the node's address, whatever the Host header says.
-      servername: "",
-    };
+    const sent = Buffer.isBuffer(request.body) ? request.body : (request.rawBody ?? null);
+    const signal = waits === true || untimed === true ? createClientSignal(reply) : null;
     try {
-      const dispatcher = await this.#agent.get(this.#peers.tls, this.#config().network);
-      const { statusCode, headers, body } = await send(apiUrl + request.originalUrl, { ...options, dispatcher });
+      const { statusCode, headers, body } = await this.send(request, apiUrl, sent, signal);
       const bytes = Buffer.from(await body.arrayBuffer());
       if (statusCode >= 400 && isUnserved(bytes)) return false;
       if (holdHeader in headers) await delay(Number(headers[holdHeader]));
@@ -88,6 +82,19 @@ export class RequestForwarder {
       const cause = describeRequestError(error);
       throw new StoreUnavailableError(`${nodeId} did not respond to the forwarded request: ${cause}`, "unknown");
     }
+  }
+
+  /** Sends a request with this body, and does not respond to the client. */
+  async send(
+    request: FastifyRequest,
+    apiUrl: string,
+    body: Buffer | null,
+    signal: AbortSignal | null,
+  ): Promise<Dispatcher.ResponseData> {
+    const dispatcher = await this.#agent.get(this.#peers.tls, this.#config().network);
+    // The certificate must match the node's address, whatever the Host header says.
+    const options = { method: request.method, headers: this.#createHeaders(request), servername: "" };
+    return sendRequest(apiUrl + request.originalUrl, { ...options, body, signal, dispatcher });
   }
 
   /** Call it when requests start to go to another node. */

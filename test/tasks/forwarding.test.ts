@@ -47,6 +47,21 @@ test("a follower forwards to the owner, and serves again after the owner has hun
   const forged = { "x-quorumkit-forwarded": `${Date.now()} ${"a".repeat(43)} 127.0.0.9` };
   assert.equal((await send(leader, "near", "tasks", { type: "other" }, forged)).status, 503);
 
+  await send(follower, "near", "tasks", { type: "large" });
+  const [large] = (
+    (await send(follower, "near", "tasks/claim", { ...claim, types: ["large"] })).body as { tasks: Task[] }
+  ).tasks;
+  const token = { fencing_token: large?.claim.fencing_token };
+  const oversized = await send(follower, "near", `tasks/${large?.id ?? ""}/complete`, {
+    ...token,
+    result: "x".repeat(1_100_000),
+  });
+  const released = await send(follower, "near", `tasks/${large?.id ?? ""}/release`, token);
+  assert.partialDeepStrictEqual(
+    [oversized, released],
+    [{ status: 413 }, { body: { error: { reason: "result-too-large" } } }],
+  );
+
   // More long polls than the owner alone may hold.
   const polls = running
     .others(leader)

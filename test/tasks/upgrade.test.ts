@@ -84,6 +84,17 @@ function startLoad(t: TestContext, client: TaskClient): () => Promise<string[]> 
   };
 }
 
+/** A body above the limit never reaches the route that would forward it. */
+async function assertOversizedResultFails(running: RunningCluster, member: MemberSetup): Promise<void> {
+  const client = new TaskClient([member]);
+  await client.submit({ type: "large" });
+  const [task] = await client.claim("large");
+  assert.ok(task);
+  const body = { fencing_token: task.claim.fencing_token, result: "x".repeat(1_100_000) };
+  await running.expectError(member.id, `/api/tasks/${task.id}/complete`, { method: "POST", body });
+  assert.partialDeepStrictEqual(await client.report(task, "release"), { error: { reason: "result-too-large" } });
+}
+
 for (const [release, ensurePackage] of [
   ["e01566e1", ensureOldPackage],
   ["24df093b", ensureUnmarkedPackage],
@@ -105,6 +116,7 @@ for (const [release, ensurePackage] of [
 
     // While an old node is up, a rollback needs nothing.
     await restart(first, "new");
+    if (release === "24df093b") await assertOversizedResultFails(running, first);
     await restart(first, "old");
     for (const member of [first, second, leader]) await restart(member, "new");
     const submitted = await stopLoad();

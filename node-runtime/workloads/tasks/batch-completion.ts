@@ -4,7 +4,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { buildJsonObject, jsonNull, type JsonText } from "../../common/json-text.ts";
 import { toProblem } from "../../http/error-handlers.ts";
-import { ApiProblem, problemResponses } from "../../http/problem.ts";
+import { type ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { getAllowedTypes } from "./allowed-types.ts";
 import { claimRequest, completeBody, formatClaimed, parseClaim } from "./claim-request.ts";
@@ -69,25 +69,24 @@ export function batchCompletionRoute(parent: FastifyInstance, base: string, deps
 }
 
 /** Only the worker's faults are reported for each task. Any other fails the request. */
-function completeAll(
+async function completeAll(
   request: FastifyRequest,
   text: JsonText | undefined,
   { service }: TaskComponents,
 ): Promise<z.output<typeof response>["results"]> {
   const types = getAllowedTypes(request);
-  return Promise.all(
+  const results = await Promise.all(
     parseList("results", text, completion, "result").map(({ id, fencing_token: token, result = jsonNull }) =>
       service.complete(id, token, result, types).then(
-        () => ({ id, error: null }),
-        (error: unknown) => {
-          if (error instanceof ApiProblem && error.statusCode < 500) return { id, error: describeFailure(error) };
-          // The other results may have been stored.
-          const problem = toProblem(error);
-          throw problem.withDetail(problem.message, { members: { outcome: "unknown" } });
-        },
+        () => ({ id, problem: null }),
+        (error: unknown) => ({ id, problem: toProblem(error) }),
       ),
     ),
   );
+  const outage = results.find(({ problem }) => problem !== null && problem.statusCode >= 500)?.problem;
+  if (!outage) return results.map(({ id, problem }) => ({ id, error: problem && describeFailure(problem) }));
+  const mayBeApplied = results.some(({ problem }) => problem === null || problem.members["outcome"] === "unknown");
+  throw mayBeApplied ? outage.withDetail(outage.message, { members: { outcome: "unknown" } }) : outage;
 }
 
 function describeFailure({ statusCode, code, message }: ApiProblem): z.output<typeof failure> {

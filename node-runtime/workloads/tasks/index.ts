@@ -98,12 +98,13 @@ function createComponents(node: NodeContext) {
     schedules,
     scheduler,
     operations,
+    forwarder: node.peers && new RequestForwarder(node.peers, node.config),
   };
 }
 
 export function createTasksWorkload(node: NodeContext): TasksWorkload {
   const components = createComponents(node);
-  const { engine, ownership, reader, dispatcher, sweeper, uptime, counts, scheduler } = components;
+  const { engine, ownership, forwarder, reader, dispatcher, sweeper, uptime, counts, scheduler } = components;
   registerGauges(node.metrics, components);
   return {
     ...components,
@@ -130,7 +131,7 @@ export function createTasksWorkload(node: NodeContext): TasksWorkload {
         dispatcher.endWaiting();
         done();
       });
-      if (node.peers !== undefined) forwardToOwner(app, ownership, new RequestForwarder(node.peers, node.config));
+      if (forwarder !== undefined) forwardToOwner(app, ownership, forwarder);
       enforceAllowedTypes(app, reader);
       sqsRoutes(app, components);
       for (const base of ["/api", "/api/v1"]) {

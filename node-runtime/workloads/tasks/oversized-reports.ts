@@ -1,6 +1,7 @@
 /** A body above `api.body_limit` never reaches its handler. Unless that is recorded, the task runs again with a false cause. */
 import { once } from "node:events";
 import { errorCodes, type FastifyReply, type FastifyRequest } from "fastify";
+import { forwardingHeader } from "../../cluster/peer-auth/peer-authenticator.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
 import type { TaskComponents } from "./index.ts";
 import { taskParams } from "./route-common.ts";
@@ -10,7 +11,7 @@ type ErrorHook = (request: FastifyRequest, reply: FastifyReply, error: Error) =>
 
 /** Returns the route's `onError` hook. */
 export function recordOversizedReport(
-  { service, reader }: TaskComponents,
+  { service, reader, ownership, forwarder }: TaskComponents,
   reason: TaskError["reason"],
   subject: string,
 ): ErrorHook {
@@ -18,6 +19,14 @@ export function recordOversizedReport(
     if (!(error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)) return;
     try {
       const sent = await peekToken(request);
+      const ownerUrl = forwardingHeader in request.headers ? undefined : ownership.remote?.apiUrl;
+      if (forwarder !== undefined && ownerUrl !== undefined) {
+        // The owner may have an earlier release, which records only what it rejects itself.
+        const start = sent === undefined ? "{" : `{"fencing_token":${sent},`;
+        const body = Buffer.from(start.padEnd(request.routeOptions.bodyLimit + 1));
+        await (await forwarder.send(request, ownerUrl, body, AbortSignal.timeout(5_000))).body.dump();
+        return;
+      }
       const { task, claim } = await reader.get(taskParams.parse(request.params).id);
       resolveRequestedTypes(request, [task.type]);
       // After an earlier claim, a report without a token may be from a stale worker.

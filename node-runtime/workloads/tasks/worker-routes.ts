@@ -50,8 +50,11 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       },
     },
     async (request, reply) => {
+      const claim = await parseClaim(request, request.body, deps);
+      // It may already have waited on an owner that then failed.
       const tasks = await dispatcher.claim({
-        ...(await parseClaim(request, request.body, deps)),
+        ...claim,
+        wait: claim.wait - reply.elapsedTime,
         hold: getRemoteHold(reply),
       });
       return sendJson(reply, buildJsonObject({}, { tasks: formatClaimed(tasks) }));

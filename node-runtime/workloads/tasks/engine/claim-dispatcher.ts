@@ -192,7 +192,7 @@ export class ClaimDispatcher {
     else if (waiter.claimed.length > 0 || waiter.timedOut) waiter.finish();
     else if (waiter.overLimit) {
       const { hold, wait } = waiter.request;
-      hold?.(Math.min(wait, maxHoldMilliseconds));
+      hold?.(Math.min(Math.round(wait), maxHoldMilliseconds));
       waiter.finish(hold === undefined ? createTooManyWaitersError(this.#deps.settings().maxWaiting) : undefined);
     }
   }

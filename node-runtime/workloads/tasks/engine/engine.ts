@@ -154,7 +154,7 @@ export class Engine {
       const extras = { headers: { "retry-after": "1" }, members: { outcome: "not-applied" } };
       throw taskProblem(
         "upgrade-in-progress",
-        "a node of an earlier release still serves the tasks, but did not respond",
+        "a node of an earlier release still serves the tasks; it did not respond, or does not allow this node's address (security.client_networks, ip_allowlist)",
         extras,
       );
     }

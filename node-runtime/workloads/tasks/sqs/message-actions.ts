@@ -74,7 +74,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
       MessageAttributeNames: names,
     },
     (call, input) =>
-      waitOutElection(call, async (elapsed) => {
+      waitOutElection(call, async () => {
         const { deps, request } = call;
         const queue = await getQueue(call, input.QueueUrl);
         const { maxClaim, maxWait } = deps.settings();
@@ -83,7 +83,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
           workerId: getActor(request),
           types: [queue.name],
           limit: Math.min(input.MaxNumberOfMessages, maxClaim),
-          wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait) - elapsed,
+          wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait) - call.reply.elapsedTime,
           // Otherwise one response could contain a message twice.
           lease: Math.max(lease, 1_000),
           signal: request.signal,
@@ -103,15 +103,11 @@ export const messageActions: Readonly<Record<string, Action>> = {
 };
 
 /** A Celery worker exits if a poll fails, so a receive is repeated through an election. A longer outage is an error. */
-async function waitOutElection(
-  { deps, request }: Call,
-  receive: (elapsed: number) => Promise<object>,
-): Promise<object> {
-  const began = performance.now();
+async function waitOutElection({ deps, request }: Call, receive: () => Promise<object>): Promise<object> {
   let failingSince: number | undefined;
-  for (let elapsed = 0; ; elapsed = performance.now() - began) {
+  for (;;) {
     try {
-      return await receive(elapsed);
+      return await receive();
     } catch (error) {
       failingSince ??= performance.now();
       const isTransient =
