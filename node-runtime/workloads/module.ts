@@ -52,7 +52,7 @@ export interface RestoreNotice {
   describe: (count: number) => string;
 }
 
-/** `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */
+/** `queue` holds many requests during a commit. `proxy` relays many small bodies and occasional large ones. `blobs` streams and caches large ones. */
 export type MemoryProfile = "default" | "queue" | "proxy" | "blobs";
 
 export interface AdminContext {

@@ -1,6 +1,6 @@
 /** The `tasks` workload of system coordinator: tasks that workers claim, run and complete. */
 import type { FastifyInstance } from "fastify";
-import { RequestForwarder } from "../../cluster/request-forwarder.ts";
+import { RequestForwarder } from "../request-forwarder.ts";
 import { liveSettings } from "../live-settings.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import type { NodeServices, TaskContext } from "./context.ts";

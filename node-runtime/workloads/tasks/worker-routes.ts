@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { getRemoteHold } from "../../cluster/request-forwarder.ts";
+import { getRemoteHold } from "../request-forwarder.ts";
 import { jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { forwardingHeader } from "../../../cluster/peer-auth/peer-authenticator.ts";
-import type { RequestForwarder } from "../../../cluster/request-forwarder.ts";
+import type { RequestForwarder } from "../../request-forwarder.ts";
 import { isOutdated, type Ownership } from "./ownership.ts";
 
 /** This node cannot serve while one of an earlier release does, so a request waits for that one to return or to leave. */

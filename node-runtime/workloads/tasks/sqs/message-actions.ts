@@ -1,7 +1,7 @@
 /** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
 import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod";
-import { getRemoteHold } from "../../../cluster/request-forwarder.ts";
+import { getRemoteHold } from "../../request-forwarder.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { NoQuorumError, StoreUnavailableError } from "../../../store/errors.ts";

@@ -11,9 +11,9 @@ import { getClientOrigin, originHeader } from "../http/client-origin.ts";
 import { createClientSignal } from "../http/deadlines.ts";
 import { requestIdHeader } from "../http/request.ts";
 import { StoreUnavailableError } from "../store/errors.ts";
-import type { ClusterNode, PeerTransport, WorkloadContext } from "../workloads/workload.ts";
-import { PeerAgent } from "./peer-auth/peer-agent.ts";
-import { forwardingHeader } from "./peer-auth/peer-authenticator.ts";
+import type { ClusterNode, PeerTransport, WorkloadContext } from "./workload.ts";
+import { PeerAgent } from "../cluster/peer-auth/peer-agent.ts";
+import { forwardingHeader } from "../cluster/peer-auth/peer-authenticator.ts";
 
 /** The forwarding node delays the response by this many milliseconds. */
 const holdHeader = "x-quorumkit-hold";
