@@ -16,6 +16,10 @@ it("tasks survive crashes, elections and uncertain commits, and every response i
   );
 });
 
+it("a read that outlasts its failed command does not hide a task", async () => {
+  await simulate(293744668);
+});
+
 it("a seed always gives the same history", async () => {
   const { versions } = await simulate(1);
   assert.ok(versions.length > 50);

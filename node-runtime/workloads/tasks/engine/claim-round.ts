@@ -1,6 +1,6 @@
 /** The claims of one round: picks tasks from the ready queue, reads them, and claims them. */
 import type { TaskContext } from "../context.ts";
-import { getTaskIdFromKey, typeQueuePrefix } from "../layout.ts";
+import { getTaskIdFromKey } from "../layout.ts";
 import type { StoredTask } from "../task-codec.ts";
 import type { TaskState } from "../task.ts";
 import { claim, deadLetter, passDeadline, type Transition } from "../transitions.ts";
@@ -82,8 +82,8 @@ export class ClaimRound {
     const queue = this.#queue;
     const stored = queue.find(getTaskIdFromKey(order));
     if (stored?.task.status !== "pending" || stored.task.type !== type) {
-      // The index does not match the task, which is possible only if the fence fails too, or after a corruption.
-      queue.stage({ operations: [{ operation: "delete", key: typeQueuePrefix(type) + order }] });
+      // Another writer has changed the task.
+      queue.needsVerification = true;
       return false;
     }
     const terms = {

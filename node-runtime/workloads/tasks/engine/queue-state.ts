@@ -49,7 +49,7 @@ export class QueueState {
   readonly #deps: QueueDeps;
   readonly #cache = new TaskCache();
   /** The tasks that the round has loaded or written. */
-  readonly #tasks = new Map<string, StoredTask | null>();
+  #tasks = new Map<string, StoredTask | null>();
   /** The values that the round has written. Null is a deletion. */
   readonly #written = new Map<string, string | null>();
   #maintenance: MaintenanceState | null;
@@ -103,12 +103,14 @@ export class QueueState {
       return;
     }
     const { store } = this.#deps;
+    // The read outlasts its round if its command fails meanwhile, and must then not reach a later one.
+    const tasks = this.#tasks;
     const [claim, state, task] = await Promise.all([
       this.limits.isRunning(id) ? store.get(claimKey(id)) : null,
       store.get(stateKey(id)),
       store.get(taskKey(id)),
     ]);
-    if (!this.#tasks.has(id)) this.#tasks.set(id, task && decodeTask(id, { claim, state, task }));
+    if (!tasks.has(id)) tasks.set(id, task && decodeTask(id, { claim, state, task }));
   }
 
   /** Returns a task that the round has loaded or written, or null if it does not exist. */
@@ -206,7 +208,7 @@ export class QueueState {
     for (const stored of this.#tasks.values())
       if (stored !== null && stored.task.status !== "scheduled" && !isFinal(stored.task.status))
         this.#cache.put(stored);
-    this.#tasks.clear();
+    this.#tasks = new Map<string, StoredTask | null>();
     this.#written.clear();
     this.changes = [];
     this.needsVerification = false;
