@@ -19,15 +19,16 @@ test("selects the profile of the system, in any config format", (t) => {
   const standard = select();
   const proxy = select("system: ollamamax");
   const blobs = select("system: maif");
-  assert.equal(new Set([standard, proxy, blobs]).size, 3);
-  assert.equal(select("system: coordinator\n", "node:\n  labels:\n    system: ollamamax\n"), standard);
+  const queue = select("system: coordinator");
+  assert.equal(new Set([standard, proxy, blobs, queue]).size, 4);
+  assert.equal(select("system: coordinator\n", "node:\n  labels:\n    system: ollamamax\n"), queue);
   assert.equal(select("# system: ollamamax\nsystem: grape\n"), standard);
   assert.equal(select("\uFEFFsystem: 'ollamamax'\r\n", "node: { id: a }\n"), proxy);
   assert.equal(select('{"node":{"id":"a"},"system":"ollamamax"}'), proxy);
   assert.equal(select("system: ollamamax\n", "system: maif\n"), blobs);
   assert.equal(select("[: }", ""), standard);
   assert.equal(getProcessSettings(["start", "--config", join(folder, "missing"), "--config"]), standard);
-  for (const { flags } of [proxy, blobs]) execFileSync(process.execPath, [...flags, "--eval", "0"]);
+  for (const { flags } of [proxy, blobs, queue]) execFileSync(process.execPath, [...flags, "--eval", "0"]);
 });
 
 test("responses keep fast properties regardless of when the first full GCs run", () => {

@@ -4,7 +4,6 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { Dispatcher } from "undici";
-import { request as sendRequest } from "../common/connections.ts";
 import { describeRequestError } from "../common/http-client-helpers.ts";
 import { hasSigV4 } from "../http/access/sigv4.ts";
 import { getClientOrigin, originHeader } from "../http/client-origin.ts";
@@ -12,7 +11,7 @@ import { createClientSignal } from "../http/deadlines.ts";
 import { requestIdHeader } from "../http/request.ts";
 import { StoreUnavailableError } from "../store/errors.ts";
 import type { ClusterNode, PeerTransport, WorkloadContext } from "./workload.ts";
-import { PeerAgent } from "../cluster/peer-auth/peer-agent.ts";
+import type { PeerAgent } from "../cluster/peer-auth/peer-agent.ts";
 import { forwardingHeader } from "../cluster/peer-auth/peer-authenticator.ts";
 
 /** The forwarding node delays the response by this many milliseconds. */
@@ -44,10 +43,15 @@ const abandonMilliseconds = 2_000;
 /** A long poll holds its connection, and the client's own request limits the duration. */
 const agentOptions = { failoverMilliseconds: 1_000, connections: null, headersTimeout: 0 };
 
+/** A node that forwards nothing does not load the HTTP client. */
+let client: ReturnType<typeof importClient> | undefined;
+const importClient = () =>
+  Promise.all([import("../common/connections.ts"), import("../cluster/peer-auth/peer-agent.ts")]);
+
 export class RequestForwarder {
   readonly #peers: PeerTransport;
   readonly #config: WorkloadContext["config"];
-  #agent = new PeerAgent(agentOptions);
+  #agent: PeerAgent | undefined;
 
   constructor(peers: PeerTransport, config: WorkloadContext["config"]) {
     this.#peers = peers;
@@ -91,6 +95,8 @@ export class RequestForwarder {
     body: Buffer | null,
     signal: AbortSignal | null,
   ): Promise<Dispatcher.ResponseData> {
+    const [{ request: sendRequest }, { PeerAgent }] = await (client ??= importClient());
+    this.#agent ??= new PeerAgent(agentOptions);
     const dispatcher = await this.#agent.get(this.#peers.tls, this.#config().network);
     // The certificate must match the node's address, whatever the Host header says.
     const options = { method: request.method, headers: this.#createHeaders(request), servername: "" };
@@ -100,8 +106,8 @@ export class RequestForwarder {
   /** Call it when requests start to go to another node. */
   abandon(): void {
     const previous = this.#agent;
-    this.#agent = new PeerAgent(agentOptions);
-    setTimeout(() => void previous.destroy(), abandonMilliseconds).unref();
+    this.#agent = undefined;
+    setTimeout(() => void previous?.destroy(), abandonMilliseconds).unref();
   }
 
   #createHeaders(request: FastifyRequest): Record<string, string> {
