@@ -1,4 +1,5 @@
 /** The true states of all tasks, read from the store's commits. Only this file of the simulator knows the stored keys. */
+import type { Entry } from "../../../../store/store.ts";
 import type { SimulatedCluster } from "../../../../store/testing/simulated-store.ts";
 import { getEventKey } from "../../../../store/watcher.ts";
 import { claimKey, claimPrefix, getTaskIdFromKey, stateKey, statePrefix, taskKey, taskPrefix } from "../../layout.ts";
@@ -18,7 +19,7 @@ export interface Interval {
 }
 
 export class TaskHistory {
-  /** In commit order. A commit may contain several transitions of a task, and a heartbeat adds no version. */
+  /** In commit order. A heartbeat adds none. */
   readonly versions: TaskVersion[] = [];
   readonly byId = new Map<string, TaskVersion[]>();
   /** The versions whose commits have written the key of the submission. */
@@ -38,17 +39,19 @@ export class TaskHistory {
           this.deleted.push(id);
           continue;
         }
-        const { task, claim } = decodeTask(id, {
-          claim: data.get(claimKey(id)),
-          state: data.get(stateKey(id)),
-          task: entry,
-        });
-        const version = { task, claim, revision, at: cluster.simulation.now };
+        const decode = (claim: Entry | null): TaskVersion => {
+          const { task, claim: held } = decodeTask(id, { claim, state: data.get(stateKey(id)), task: entry });
+          return { task, claim: held, revision, at: cluster.simulation.now };
+        };
+        const version = decode(data.get(claimKey(id)));
         if (keys.includes(taskKey(id))) this.submissions.push(version);
+        const { claim } = version;
         const before = this.of(id).at(-1)?.claim;
         if (claim !== null && claim.token === before?.token && claim.claimedAt === before.claimedAt) continue;
-        this.versions.push(version);
-        this.byId.set(id, [...this.of(id), version]);
+        // The task became pending and was claimed in one commit.
+        const added = claim !== null && keys.includes(stateKey(id)) ? [decode(null), version] : [version];
+        this.versions.push(...added);
+        this.byId.set(id, [...this.of(id), ...added]);
       }
     });
   }
