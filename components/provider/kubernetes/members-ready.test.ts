@@ -253,7 +253,7 @@ describe("with the OnDelete strategy", () => {
     simulateReplacement();
     for (const id of ids) pod(id, { revision: "r2", ...(id === "orders-3" && { ready: false, status: runningNode }) });
     responses.set("orders-3", { ready: false, reasons: ["orders-3 was removed from cluster orders"] });
-    await assert.rejects(handler.update(context, "id", {}, inputs()), /was removed from cluster/);
+    await assert.rejects(handler.update(context, "id", {}, inputs({ readyTimeout: "1s" })), /was removed from cluster/);
     assert.deepEqual(removed(), ["orders-3 uid-orders-3"]);
   });
 
