@@ -5,7 +5,6 @@ import {
   copyFileSync,
   cpSync,
   existsSync,
-  linkSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -54,19 +53,19 @@ export async function createBuildContext(folder: string, parts: string = package
   mkdirSync(join(folder, "bin"), { recursive: true });
   const { bundle, node: version } = await ensureImageParts(folder, parts);
   const node = await ensureNode(version);
-  linkOrCopy(node, join(folder, "bin", "node"));
+  copyProgram(node, join(folder, "bin", "node"));
   const common = [bundle, describeNode(node, readNodeVersions(node))];
   writeInventory(join(folder, "load-balancer.json"), common);
 
   const etcd = (await findEtcdPrograms()).map((program) => {
-    linkOrCopy(program.file, join(folder, "bin", program.name));
+    copyProgram(program.file, join(folder, "bin", program.name));
     return describeGoProgram(program.name, program.file, program.version, program.description);
   });
   mkdirSync(join(folder, "engines"));
   const engines: Inventory[] = [];
   for (const tool of engineTools.filter(({ inNodeImage }) => inNodeImage === true)) {
     const file = await ensureEngine(tool);
-    linkOrCopy(file, join(folder, "engines", tool.name));
+    copyProgram(file, join(folder, "engines", tool.name));
     // The variable can name any build, and Weaviate cannot print its version.
     const engineVersion = process.env[tool.variable] ? "unknown" : tool.version;
     engines.push(describeGoProgram(tool.name, file, engineVersion, `${tool.title}, the cluster engine of a workload`));
@@ -117,13 +116,9 @@ async function findEtcdPrograms(): Promise<{ name: string; file: string; version
   });
 }
 
-/** Uses a hard link if possible, because Node.js alone is 127 MB. */
-function linkOrCopy(from: string, to: string): void {
-  try {
-    linkSync(from, to);
-  } catch {
-    copyFileSync(from, to, constants.COPYFILE_FICLONE);
-  }
+/** A hard link would set the change time of the cached file, which fails the `tar` of a concurrent deployment to hosts. */
+function copyProgram(from: string, to: string): void {
+  copyFileSync(from, to, constants.COPYFILE_FICLONE);
 }
 
 function readNodeVersions(node: string): Record<string, string> {
