@@ -4,6 +4,8 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { parseProblem } from "@quorumkit/schema/internal/node-api/transport.ts";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { Dispatcher } from "undici";
+import type { PeerAgent } from "../cluster/peer-auth/peer-agent.ts";
+import { forwardingHeader } from "../cluster/peer-auth/peer-authenticator.ts";
 import { describeRequestError } from "../common/http-client-helpers.ts";
 import { hasSigV4 } from "../http/access/sigv4.ts";
 import { getClientOrigin, originHeader } from "../http/client-origin.ts";
@@ -11,8 +13,6 @@ import { createClientSignal } from "../http/deadlines.ts";
 import { requestIdHeader } from "../http/request.ts";
 import { StoreUnavailableError } from "../store/errors.ts";
 import type { ClusterNode, PeerTransport, WorkloadContext } from "./workload.ts";
-import type { PeerAgent } from "../cluster/peer-auth/peer-agent.ts";
-import { forwardingHeader } from "../cluster/peer-auth/peer-authenticator.ts";
 
 /** The forwarding node delays the response by this many milliseconds. */
 const holdHeader = "x-quorumkit-hold";
@@ -124,9 +124,13 @@ export class RequestForwarder {
   }
 }
 
+export function isForwarded({ headers }: Pick<FastifyRequest, "headers">): boolean {
+  return forwardingHeader in headers;
+}
+
 /** For a forwarded long poll, returns a function that makes it wait on the node that has forwarded it instead of this one. */
 export function getRemoteHold(reply: FastifyReply): ((milliseconds: number) => void) | undefined {
-  if (!(forwardingHeader in reply.request.headers)) return undefined;
+  if (!isForwarded(reply.request)) return undefined;
   return (milliseconds) => void reply.header(holdHeader, String(milliseconds));
 }
 

@@ -30,8 +30,8 @@ export function enforceAllowedTypes(app: FastifyInstance, reader: TaskReader): v
       done();
       return;
     }
-    reader.find(id).then((located) => {
-      if (located !== null && allowed.includes(located.task.type)) done();
+    reader.find(id).then((state) => {
+      if (state !== null && allowed.includes(state.task.type)) done();
       else done(new ApiProblem("not-found", `there is no task ${id} of type ${allowed.join(" or ")}`));
     }, done);
   });

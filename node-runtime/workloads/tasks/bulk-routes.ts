@@ -66,7 +66,7 @@ export function bulkRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         getActor(request),
       );
       const created = submitted.filter((each) => each.created).length;
-      const tasks = buildJsonArray(submitted.map(({ located }) => taskBody(located, false)));
+      const tasks = buildJsonArray(submitted.map(({ state }) => taskBody(state, false)));
       return sendJson(reply, buildJsonObject({ created }, { tasks }));
     },
   );
@@ -132,9 +132,9 @@ async function retryAll(
   const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
   const actor = getActor(request);
   const retryOne = async (listed: Task): Promise<void> => {
-    await service.change(listed.id, (located, queue) => {
-      if (located.task.finishedAt !== listed.finishedAt) throw new ApiProblem("conflict", "the task has changed");
-      const transition = retry(located, deadline, now());
+    await service.change(listed.id, (state, queue) => {
+      if (state.task.finishedAt !== listed.finishedAt) throw new ApiProblem("conflict", "the task has changed");
+      const transition = retry(state, deadline, now());
       submitter.assertCapacity(queue, 1);
       return [transition, actor];
     });

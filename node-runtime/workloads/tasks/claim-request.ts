@@ -60,7 +60,7 @@ export async function parseClaim(
 }
 
 export function formatClaimed(tasks: readonly TaskState[]): JsonText {
-  return buildJsonArray(tasks.map((located) => taskBody(located, true)));
+  return buildJsonArray(tasks.map((state) => taskBody(state, true)));
 }
 
 /** Returns the caller's types without dead-letter queues, unless it has no others. Empty means all types. */

@@ -11,12 +11,12 @@ import type { TasksWorkload } from "./index.ts";
 import { createNode, recount, sumLedgers } from "./testing/nodes.ts";
 
 async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: JsonText } = {}) {
-  return (await tasks.service.submit({ type: "build", ...body }, "test")).located;
+  return (await tasks.service.submit({ type: "build", ...body }, "test")).state;
 }
 
 async function claimOne(tasks: TasksWorkload, workerId = "worker-1", types: string[] = []) {
-  const [located] = await tasks.dispatcher.claim({ workerId, types, limit: 1, wait: 0 });
-  return located;
+  const [state] = await tasks.dispatcher.claim({ workerId, types, limit: 1, wait: 0 });
+  return state;
 }
 
 describe("claims", () => {

@@ -120,9 +120,9 @@ test("reads a task that was stored with plain JSON.stringify, and finds it by it
     ],
   });
   const again = { type: "a", payload: toJsonText(payload), idempotency_key: "once" };
-  const { located, created } = await createNode(store).tasks.service.submit(again, "client");
+  const { state, created } = await createNode(store).tasks.service.submit(again, "client");
   assert.equal(created, false);
-  assert.partialDeepStrictEqual(JSON.parse(taskBody(located, true)), {
+  assert.partialDeepStrictEqual(JSON.parse(taskBody(state, true)), {
     id,
     payload,
     result: null,

@@ -115,12 +115,12 @@ export async function describeActivity(deps: TaskComponents): Promise<Record<str
     maintenance.read(),
     reader.list({ status: "running", limit: maxOperationsShown, order: "ascending" }),
   ]);
-  const operations = running.tasks.map((located) => ({
-    task_id: located.task.id,
-    type: located.task.type,
-    attempt: located.task.attempts,
-    running_seconds: Math.max(0, now() - (located.task.startedAt ?? now())) / 1000,
-    ...claimBody(located),
+  const operations = running.tasks.map((each) => ({
+    task_id: each.task.id,
+    type: each.task.type,
+    attempt: each.task.attempts,
+    running_seconds: Math.max(0, now() - (each.task.startedAt ?? now())) / 1000,
+    ...claimBody(each),
   }));
   return {
     ...stats,

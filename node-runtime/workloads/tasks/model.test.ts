@@ -95,7 +95,7 @@ class World {
     assert.ok(tasks);
     switch (command.kind) {
       case "submit": {
-        const { located } = await tasks.service.submit(
+        const { state } = await tasks.service.submit(
           {
             type: command.priority % 2 === 0 ? "even" : "odd",
             priority: command.priority,
@@ -107,7 +107,7 @@ class World {
           },
           "client",
         );
-        this.submitted.add(located.task.id);
+        this.submitted.add(state.task.id);
         return;
       }
       case "claim": {
@@ -164,15 +164,15 @@ async function readLog(tasks: TasksWorkload): Promise<Operation[]> {
 }
 
 async function check(world: World, store: Store, tasks: TasksWorkload): Promise<void> {
-  const all = new Map((await readAllTasks(store)).map((located) => [located.task.id, located]));
+  const all = new Map((await readAllTasks(store)).map((state) => [state.task.id, state]));
   assert.deepEqual([...all.keys()].sort(), [...world.submitted].sort(), "every task is there");
   const { counts, totals } = await sumLedgers(tasks);
   assert.deepEqual(counts, await recount(store), "the counts are those of a recount");
 
-  const wanted = [...all.values()].flatMap((located) => [
-    ...indexEntries(located.task).keys(),
-    `tasks/task/${located.task.id}`,
-    ...(located.claim === null ? [] : [`tasks/claim/${located.task.id}`]),
+  const wanted = [...all.values()].flatMap((state) => [
+    ...indexEntries(state.task).keys(),
+    `tasks/task/${state.task.id}`,
+    ...(state.claim === null ? [] : [`tasks/claim/${state.task.id}`]),
   ]);
   const found = (await indexKeys(store)).filter((key) => !key.startsWith("tasks/state/"));
   assert.deepEqual(found.sort(), wanted.sort(), "each task has exactly the keys of its status");

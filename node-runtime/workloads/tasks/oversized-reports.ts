@@ -1,7 +1,7 @@
 /** A body above `api.body_limit` never reaches its handler. Unless that is recorded, the task runs again with a false cause. */
 import { once } from "node:events";
 import { errorCodes, type FastifyReply, type FastifyRequest } from "fastify";
-import { forwardingHeader } from "../../cluster/peer-auth/peer-authenticator.ts";
+import { isForwarded } from "../request-forwarder.ts";
 import { resolveRequestedTypes } from "./allowed-types.ts";
 import type { TaskComponents } from "./index.ts";
 import { taskParams } from "./route-common.ts";
@@ -19,7 +19,7 @@ export function recordOversizedReport(
     if (!(error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)) return;
     try {
       const sent = await peekToken(request);
-      const ownerUrl = forwardingHeader in request.headers ? undefined : ownership.remote?.apiUrl;
+      const ownerUrl = isForwarded(request) ? undefined : ownership.remote?.apiUrl;
       if (forwarder !== undefined && ownerUrl !== undefined) {
         // The owner may have an earlier release, which records only what it rejects itself.
         const start = sent === undefined ? "{" : `{"fencing_token":${sent},`;

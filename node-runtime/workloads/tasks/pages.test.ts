@@ -48,19 +48,19 @@ describe("a page of tasks", () => {
 
   it("stops after a thousand non-matching tasks, and the next page continues there", async (test) => {
     const { tasks, other } = await setUpWithTasks(test, 1_002);
-    const { located } = await other.service.submit({ type: "rare" }, "test");
+    const { state } = await other.service.submit({ type: "rare" }, "test");
     const query = { types: ["rare"], limit: 1, order: "ascending" } as const;
     const first = await tasks.reader.list(query);
     const second = await tasks.reader.list({ ...query, cursor: first.nextCursor ?? "" });
     assert.deepEqual(
       [first.tasks, second.tasks.map(({ task }) => task.id), second.nextCursor],
-      [[], [located.task.id], null],
+      [[], [state.task.id], null],
     );
   });
 
   it("omits payloads but keeps the error", async (test) => {
     const { tasks } = createNode(await openTestStore(test));
-    const { id } = (await tasks.service.submit({ type: "build", payload: toJsonText("large") }, "test")).located.task;
+    const { id } = (await tasks.service.submit({ type: "build", payload: toJsonText("large") }, "test")).state.task;
     const [held] = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 });
     await tasks.service.fail(id, held?.claim?.token ?? 0, {
       message: "no",

@@ -17,8 +17,8 @@ async function setUpPaused(t: TestContext, retention: Record<string, unknown>) {
   const pause = new DeletionPause({ store, primaryStore: store, now });
   await pause.extend(72 * hour);
   const addCancelled = async (): Promise<void> => {
-    const { located } = await tasks.service.submit({ type: "build" }, "test");
-    await tasks.service.cancel(located.task.id, undefined, "test");
+    const { state } = await tasks.service.submit({ type: "build" }, "test");
+    await tasks.service.cancel(state.task.id, undefined, "test");
   };
   return { store, clock, tasks, pause, addCancelled };
 }

@@ -12,7 +12,7 @@ describe("submitting", () => {
     const results = await Promise.all(
       nodes.flatMap(({ service }) => Array.from({ length: 5 }, () => service.submit(body, "client"))),
     );
-    assert.equal(new Set(results.map((response) => response.located.task.id)).size, 1);
+    assert.equal(new Set(results.map((response) => response.state.task.id)).size, 1);
     assert.equal(results.filter((response) => response.created).length, 1);
     assert.equal((await recount(store)).pending, 1);
     await assert.rejects(nodes[0]?.service.submit({ ...body, payload: toJsonText(2) }, "client") ?? Promise.resolve(), {
@@ -58,7 +58,7 @@ describe("submitting", () => {
   it("applies the configured default and range of priorities", async (test) => {
     const priorities = { lowest: -5, highest: 20, default: 12 };
     const { service } = createNode(await openTestStore(test), { tasks: { priorities } }).tasks;
-    const submit = async (body: object) => (await service.submit({ type: "build", ...body }, "client")).located.task;
+    const submit = async (body: object) => (await service.submit({ type: "build", ...body }, "client")).state.task;
     assert.equal((await submit({})).priority, 12);
     for (const priority of [-5, 20]) assert.equal((await submit({ priority })).priority, priority);
     for (const priority of [-6, 21]) await assert.rejects(submit({ priority }), /priority must be between -5 and 20/);
@@ -134,7 +134,7 @@ describe("lists", () => {
     const ids: string[] = [];
     for (let n = 0; n < 30; n += 1) {
       const body = { type: n % 3 === 0 ? "rare" : "common", priority: 5 };
-      ids.push((await tasks.service.submit(body, "client")).located.task.id);
+      ids.push((await tasks.service.submit(body, "client")).state.task.id);
     }
     await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 12, wait: 0 });
     const read = async (query: object, order: "ascending" | "descending") => {

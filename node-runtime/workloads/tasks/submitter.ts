@@ -13,7 +13,7 @@ import { createIdGenerator, type TaskState } from "./task.ts";
 import { submit, type Submission } from "./transitions.ts";
 
 export interface Submitted {
-  readonly located: TaskState;
+  readonly state: TaskState;
   /** False if the idempotency key was known. */
   readonly created: boolean;
 }
@@ -108,10 +108,10 @@ export class Submitter {
         const resolved = submissions.map((submission) => resolveSubmission(submission, queue, named, taken));
         this.#admit(queue, resolved.filter((each) => !("task" in each)).length);
         return resolved.map((each, index): Submitted => {
-          if ("task" in each) return { located: each, created: false };
+          if ("task" in each) return { state: each, created: false };
           const transition = submit(this.#nextId(), { ...each, payload: detach(each.payload) }, now());
           const onCommit = (): void => void (ids[index] = transition.after.task.id);
-          return { located: queue.write(null, transition, actor, { onCommit }), created: true };
+          return { state: queue.write(null, transition, actor, { onCommit }), created: true };
         });
       };
     });

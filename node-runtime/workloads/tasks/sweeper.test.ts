@@ -19,13 +19,13 @@ async function setUp(test: TestContext, options: Record<string, unknown> = {}) {
 
 async function submitAndClaim(tasks: TasksWorkload, body: { timeout_seconds?: number } = {}): Promise<TaskState> {
   await tasks.service.submit({ type: "build", ...body }, "test");
-  const [located] = await tasks.dispatcher.claim({ workerId: "worker-1", types: [], limit: 1, wait: 0 });
-  assert.ok(located);
-  return located;
+  const [state] = await tasks.dispatcher.claim({ workerId: "worker-1", types: [], limit: 1, wait: 0 });
+  assert.ok(state);
+  return state;
 }
 
-function getToken(located: TaskState): number {
-  return located.claim?.token ?? 0;
+function getToken(state: TaskState): number {
+  return state.claim?.token ?? 0;
 }
 
 describe("the sweep", () => {
@@ -64,19 +64,19 @@ describe("the sweep", () => {
 
   it("ends an attempt at its timeout regardless of heartbeats, and fails the task after the last attempt", async (test) => {
     const { clock, tasks } = await setUp(test, { retry: { max_attempts: 1 } });
-    const located = await submitAndClaim(tasks, { timeout_seconds: 25 });
+    const state = await submitAndClaim(tasks, { timeout_seconds: 25 });
     clock.time += 24_000;
-    await tasks.service.heartbeat(located.task.id, getToken(located));
+    await tasks.service.heartbeat(state.task.id, getToken(state));
     clock.time += 1_000;
     await tasks.sweeper.sweep();
-    const { task } = await tasks.reader.get(located.task.id);
+    const { task } = await tasks.reader.get(state.task.id);
     assert.deepEqual([task.status, task.error?.reason], ["failed", "claim-expired"]);
   });
 
   it("requeues a failed task after its backoff", async (test) => {
     const { clock, tasks } = await setUp(test);
-    const located = await submitAndClaim(tasks);
-    const failed = await tasks.service.fail(located.task.id, getToken(located), {
+    const state = await submitAndClaim(tasks);
+    const failed = await tasks.service.fail(state.task.id, getToken(state), {
       message: "boom",
       details: jsonNull,
       retryable: true,
@@ -84,28 +84,28 @@ describe("the sweep", () => {
     assert.deepEqual([failed.task.status, failed.task.notBefore], ["scheduled", start + 1_000]);
     clock.time += 999;
     await tasks.sweeper.sweep();
-    assert.equal((await tasks.reader.get(located.task.id)).task.status, "scheduled");
+    assert.equal((await tasks.reader.get(state.task.id)).task.status, "scheduled");
     clock.time += 1;
     await tasks.sweeper.sweep();
-    assert.equal((await tasks.reader.get(located.task.id)).task.status, "pending");
+    assert.equal((await tasks.reader.get(state.task.id)).task.status, "pending");
   });
 
   it("fails a task that is still waiting at its deadline, including the default deadline", async (test) => {
     const { clock, tasks, store } = await setUp(test, { default_deadline: "10s" });
-    const { located } = await tasks.service.submit({ type: "build" }, "test");
+    const { state } = await tasks.service.submit({ type: "build" }, "test");
     const withoutDeadline = await tasks.service.submit({ type: "build", deadline: null }, "test");
     clock.time += 10_000;
     await tasks.sweeper.sweep();
-    const { task } = await tasks.reader.get(located.task.id);
+    const { task } = await tasks.reader.get(state.task.id);
     assert.deepEqual([task.status, task.error?.reason], ["failed", "deadline-exceeded"]);
-    assert.equal((await tasks.reader.get(withoutDeadline.located.task.id)).task.status, "pending");
+    assert.equal((await tasks.reader.get(withoutDeadline.state.task.id)).task.status, "pending");
     assert.equal((await indexKeys(store)).filter((key) => key.includes("/due/deadline/")).length, 0);
   });
 
   it("deletes finished tasks after their retention and leaves no keys behind", async (test) => {
     const { clock, tasks, store } = await setUp(test, { retention: { finished_tasks: "1h" } });
     const first = await tasks.service.submit({ type: "build", idempotency_key: "once" }, "test");
-    await tasks.service.cancel(first.located.task.id, undefined, "test");
+    await tasks.service.cancel(first.state.task.id, undefined, "test");
     clock.time += 3_600_000 - 1;
     await tasks.sweeper.sweep();
     assert.equal((await recount(store)).cancelled, 1);
@@ -121,10 +121,10 @@ describe("the sweep", () => {
     const { clock, tasks, store } = await setUp(test, { retention: { max_finished_tasks: 2 } });
     const ids: string[] = [];
     for (let n = 0; n < 5; n += 1) {
-      const { located } = await tasks.service.submit({ type: "build" }, "test");
+      const { state } = await tasks.service.submit({ type: "build" }, "test");
       clock.time += 1_000;
-      await tasks.service.cancel(located.task.id, undefined, "test");
-      ids.push(located.task.id);
+      await tasks.service.cancel(state.task.id, undefined, "test");
+      ids.push(state.task.id);
     }
     await tasks.sweeper.sweep();
     assert.equal((await recount(store)).cancelled, 2);
@@ -156,9 +156,9 @@ describe("the sweep", () => {
     });
     await tasks.start();
     test.after(() => tasks.stop());
-    const located = await submitAndClaim(tasks);
+    const state = await submitAndClaim(tasks);
     const failure = { message: "boom", details: jsonNull, retryable: true };
-    await tasks.service.fail(located.task.id, getToken(located), failure);
+    await tasks.service.fail(state.task.id, getToken(state), failure);
     const [again] = await tasks.dispatcher.claim({ workerId: "worker-2", types: [], limit: 1, wait: 10_000 });
     assert.equal(again?.task.attempts, 2);
   });
@@ -173,7 +173,7 @@ describe("the sweep", () => {
         Array.from({ length: count }, () => tasks.service.submit({ type: "build" }, "test")),
       );
       await Promise.all(
-        submitted.slice(0, 5).map(({ located }) => tasks.service.cancel(located.task.id, undefined, "test")),
+        submitted.slice(0, 5).map(({ state }) => tasks.service.cancel(state.task.id, undefined, "test")),
       );
       await tasks.start();
       test.after(() => tasks.stop());

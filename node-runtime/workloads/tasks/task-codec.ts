@@ -89,8 +89,7 @@ export function decodeTask(id: string, entries: TaskEntries): StoredTask {
   let claim: Claim | null = null;
   const indexKeys = isOutdated && task.status === "pending" ? [outdatedQueueKey(task)] : [];
   if (entries.claim !== null) {
-    const { attempts, checkAt, token = entries.claim.createRevision, ...fields } = decodeClaim(entries.claim);
-    delete fields.type;
+    const { type: _, attempts, checkAt, token = entries.claim.createRevision, ...fields } = decodeClaim(entries.claim);
     // The state is newer if the claim has ended between the two reads.
     if (attempts !== undefined && token > (task.endedClaim?.token ?? 0))
       task = startAttempt(task, attempts, fields.claimedAt);

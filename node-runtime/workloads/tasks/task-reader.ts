@@ -71,16 +71,16 @@ export class TaskReader {
       const state = await this.#store.get(stateKey(id), followUpRead);
       const task = await this.#store.get(taskKey(id), followUpRead);
       if (task === null) return null;
-      const located = decodeTask(id, { claim, state, task });
-      if (isConsistent(located) || attempt === maxReadAttempts) return located;
+      const found = decodeTask(id, { claim, state, task });
+      if (isConsistent(found) || attempt === maxReadAttempts) return found;
     }
   }
 
   /** @throws ApiProblem `not-found` */
   async get(id: string): Promise<TaskState> {
-    const located = await this.find(id);
-    if (located === null) throw taskNotFound(id);
-    return located;
+    const state = await this.find(id);
+    if (state === null) throw taskNotFound(id);
+    return state;
   }
 
   /**
@@ -101,10 +101,10 @@ export class TaskReader {
         : this.#readPage(indexPrefix(status), shape));
       const positions = entries.filter(({ type }) => isWanted(type)).map(({ position }) => position);
       after = entries.at(-1)?.position;
-      for await (const [position, located] of this.#readTasks(positions, status)) {
-        if (!isWanted(located.task.type) || matches?.(located.task) === false) continue;
-        if (status !== undefined && located.task.status !== status) continue;
-        tasks.push(withoutContents(located));
+      for await (const [position, state] of this.#readTasks(positions, status)) {
+        if (!isWanted(state.task.type) || matches?.(state.task) === false) continue;
+        if (status !== undefined && state.task.status !== status) continue;
+        tasks.push(withoutContents(state));
         if (tasks.length === query.limit)
           return { tasks, nextCursor: position === after && !more ? null : formatCursor(position) };
       }
@@ -136,8 +136,8 @@ export class TaskReader {
         // Reads from memory or from the embedded store never yield to other requests.
         if (task.value.length + (state?.value.length ?? 0) > largeTaskLength) await setImmediate();
         const found = decodeTask(getTaskIdFromKey(position), { claim: claims[index] ?? null, state, task });
-        const located = isConsistent(found) ? found : await this.find(found.task.id, followUpRead);
-        if (located !== null) yield [position, located];
+        const current = isConsistent(found) ? found : await this.find(found.task.id, followUpRead);
+        if (current !== null) yield [position, current];
       }
     }
   }
@@ -237,10 +237,10 @@ function isConsistent({ task, claim }: TaskState): boolean {
 }
 
 /** Clones the error details, because a substring keeps its entire source string in memory. */
-export function withoutContents(located: TaskState): TaskState {
-  const { task } = located;
+export function withoutContents(state: TaskState): TaskState {
+  const { task } = state;
   const error = task.error === null ? null : structuredClone(task.error);
-  return { ...located, task: { ...task, payload: jsonNull, result: jsonNull, error } };
+  return { ...state, task: { ...task, payload: jsonNull, result: jsonNull, error } };
 }
 
 function indexPrefix(status: Exclude<TaskStatus, "pending"> | undefined): string {

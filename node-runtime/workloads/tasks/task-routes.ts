@@ -79,9 +79,9 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     async (request, reply) => {
       resolveRequestedTypes(request, [request.body.type]);
       const body = withIdempotencyHeader(request.body, request.headers);
-      const { located, created } = await service.submit(body, getActor(request));
-      void reply.code(created ? 201 : 200).header("location", `${base}/${located.task.id}`);
-      return sendJson(reply, taskBody(located, true));
+      const { state, created } = await service.submit(body, getActor(request));
+      void reply.code(created ? 201 : 200).header("location", `${base}/${state.task.id}`);
+      return sendJson(reply, taskBody(state, true));
     },
   );
   app.get(
@@ -109,7 +109,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         types,
         matches: compileFilter({ ...query, labels }),
       });
-      const listed = buildJsonArray(tasks.map((located) => taskBody(located, false)));
+      const listed = buildJsonArray(tasks.map((state) => taskBody(state, false)));
       return sendJson(reply, buildJsonObject({ next_cursor: nextCursor }, { tasks: listed }));
     },
   );
@@ -159,8 +159,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
       },
     },
     async (request, reply) => {
-      const located = await service.cancel(request.params.id, request.query.reason, getActor(request));
-      return sendJson(reply, taskBody(located, true));
+      const state = await service.cancel(request.params.id, request.query.reason, getActor(request));
+      return sendJson(reply, taskBody(state, true));
     },
   );
   app.post(
@@ -178,8 +178,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
     },
     async (request, reply) => {
       request.deletion = { task: request.params.id };
-      const located = await service.cancel(request.params.id, request.body?.reason, getActor(request));
-      return sendJson(reply, taskBody(located, true));
+      const state = await service.cancel(request.params.id, request.body?.reason, getActor(request));
+      return sendJson(reply, taskBody(state, true));
     },
   );
   app.post(
@@ -215,8 +215,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskComp
       },
     },
     async (request, reply) => {
-      const located = await service.retry(request.params.id, request.body?.deadline, getActor(request));
-      return sendJson(reply, taskBody(located, true));
+      const state = await service.retry(request.params.id, request.body?.deadline, getActor(request));
+      return sendJson(reply, taskBody(state, true));
     },
   );
 }

@@ -44,9 +44,9 @@ export class TaskService {
    */
   heartbeat(id: string, token: number, lease?: number): Promise<TaskState> {
     const { settings, now } = this.#deps;
-    return this.#changeClaim(id, (located) => {
-      const length = lease ?? located.claim?.lease ?? settings().heartbeatTimeout;
-      return { ...transitions.heartbeat(located, token, length, now()), ...(lease !== undefined && { lease }) };
+    return this.#changeClaim(id, (state) => {
+      const length = lease ?? state.claim?.lease ?? settings().heartbeatTimeout;
+      return { ...transitions.heartbeat(state, token, length, now()), ...(lease !== undefined && { lease }) };
     });
   }
 
@@ -58,16 +58,13 @@ export class TaskService {
   async complete(id: string, token: number, result: JsonText, types: readonly string[] = []): Promise<TaskState> {
     const { settings, now } = this.#deps;
     try {
-      return await this.change(id, (located) => {
-        if (types.length > 0 && !types.includes(located.task.type)) throw taskNotFound(id);
-        const completion = transitions.complete(located, token, result, now());
+      return await this.change(id, (state) => {
+        if (types.length > 0 && !types.includes(state.task.type)) throw taskNotFound(id);
+        const completion = transitions.complete(state, token, result, now());
         if (completion === null) return [null, ""];
-        const maximum = Math.min(settings().maxResultBytes, this.#getFreeBytes(located.task, result));
+        const maximum = Math.min(settings().maxResultBytes, this.#getFreeBytes(state.task, result));
         const fitted = fitToLimit("result", result, Math.max(maximum, jsonNull.length));
-        return [
-          fitted === result ? completion : transitions.complete(located, token, fitted, now()),
-          getWorkerId(located),
-        ];
+        return [fitted === result ? completion : transitions.complete(state, token, fitted, now()), getWorkerId(state)];
       });
     } catch (error) {
       if (error instanceof ApiProblem && error.code === "body-too-large")
@@ -78,8 +75,8 @@ export class TaskService {
 
   /** Remembers the cause, in case the worker sends no other report. */
   async recordRejectedReport(id: string, token: number, report: NonNullable<Claim["rejectedReport"]>): Promise<void> {
-    await this.#changeClaim(id, (located) => {
-      const claim = transitions.requireClaim(located, token);
+    await this.#changeClaim(id, (state) => {
+      const claim = transitions.requireClaim(state, token);
       return {
         ...claim,
         rejectedReport: claim.rejectedReport?.reason === "result-too-large" ? claim.rejectedReport : report,
@@ -90,35 +87,35 @@ export class TaskService {
   /** Ends an attempt without a result. The task is either retried or marked as failed. An oversized error is shortened. */
   fail(id: string, token: number, failure: Failure): Promise<TaskState> {
     const { settings, now } = this.#deps;
-    return this.change(id, (located) => {
+    return this.change(id, (state) => {
       const fitted = shortenFailure(failure, maxErrorLength, maxDetailBytes);
       const text = toJsonText(fitted);
-      const isTooLarge = Buffer.byteLength(text) > this.#getFreeBytes(located.task, text);
+      const isTooLarge = Buffer.byteLength(text) > this.#getFreeBytes(state.task, text);
       const stored = isTooLarge ? shortenFailure(failure, shortErrorLength, jsonNull.length) : fitted;
-      return [transitions.fail(located, token, stored, settings().retry, now()), getWorkerId(located)];
+      return [transitions.fail(state, token, stored, settings().retry, now()), getWorkerId(state)];
     });
   }
 
   /** Returns a task to the queue after `delay`. The attempt does not count. */
   release(id: string, token: number, delay?: number): Promise<TaskState> {
     const { now } = this.#deps;
-    return this.change(id, (located) => [transitions.release(located, token, now(), delay), getWorkerId(located)]);
+    return this.change(id, (state) => [transitions.release(state, token, now(), delay), getWorkerId(state)]);
   }
 
   /** Queues a failed, cancelled or scheduled task immediately and resets its attempts. */
   async retry(id: string, deadline: string | null | undefined, actor: string): Promise<TaskState> {
     const { now, submitter } = this.#deps;
     const parsedDeadline = deadline === undefined ? undefined : parseDeadline(deadline, now());
-    return this.change(id, (located, queue) => {
-      const transition = transitions.retry(located, parsedDeadline, now());
-      if (located.task.status !== "scheduled") submitter.assertCapacity(queue, 1);
+    return this.change(id, (state, queue) => {
+      const transition = transitions.retry(state, parsedDeadline, now());
+      if (state.task.status !== "scheduled") submitter.assertCapacity(queue, 1);
       return [transition, actor];
     });
   }
 
   /** Cancels an unfinished task. Its worker finds out on its next call. */
   cancel(id: string, reason: string | undefined, actor: string): Promise<TaskState> {
-    return this.change(id, (located) => [transitions.cancel(located, reason, this.#deps.now()), actor]);
+    return this.change(id, (state) => [transitions.cancel(state, reason, this.#deps.now()), actor]);
   }
 
   /** Deletes a task in any status, without waiting for its retention period. */
@@ -132,14 +129,14 @@ export class TaskService {
    * Applies a transition to the task's current state.
    * @throws ApiProblem `not-found`, `conflict`
    */
-  change(id: string, decide: (located: TaskState, queue: QueueState) => Decision): Promise<TaskState> {
+  change(id: string, decide: (state: TaskState, queue: QueueState) => Decision): Promise<TaskState> {
     return this.#withTask(id, (stored, queue) => {
       const [transition, actor] = decide(stored, queue);
       return transition === null ? stored : queue.write(stored, transition, actor);
     });
   }
 
-  #changeClaim(id: string, decide: (located: TaskState) => Claim): Promise<TaskState> {
+  #changeClaim(id: string, decide: (state: TaskState) => Claim): Promise<TaskState> {
     return this.#withTask(id, (stored, queue) => queue.writeClaim(stored, decide(stored)));
   }
 
@@ -173,6 +170,6 @@ function shortenFailure(failure: Failure, maxLength: number, maxBytes: number): 
   };
 }
 
-function getWorkerId(located: TaskState): string {
-  return located.claim?.workerId ?? located.task.endedClaim?.workerId ?? "unknown";
+function getWorkerId(state: TaskState): string {
+  return state.claim?.workerId ?? state.task.endedClaim?.workerId ?? "unknown";
 }

@@ -74,8 +74,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       },
     },
     async ({ params, body }, reply) => {
-      const located = await service.heartbeat(params.id, body.fencing_token, toMilliseconds(body.lease_seconds));
-      return sendJson(reply, { id: params.id, claim: claimBody(located) });
+      const state = await service.heartbeat(params.id, body.fencing_token, toMilliseconds(body.lease_seconds));
+      return sendJson(reply, { id: params.id, claim: claimBody(state) });
     },
   );
   const responses = { 200: taskResponse, ...problemResponses(400, 404, 409, 413, 503) };
@@ -94,8 +94,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       },
     },
     async ({ params, body }, reply) => {
-      const located = await service.complete(params.id, body.fencing_token, body.result ?? jsonNull);
-      return sendJson(reply, taskBody(located, true));
+      const state = await service.complete(params.id, body.fencing_token, body.result ?? jsonNull);
+      return sendJson(reply, taskBody(state, true));
     },
   );
   app.post(
@@ -115,8 +115,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
     async ({ params, body }, reply) => {
       const { fencing_token: token, error: message, details = jsonNull, retryable = true } = body;
       const retryAfter = toMilliseconds(body.retry_after_seconds);
-      const located = await service.fail(params.id, token, { message, details, retryable, retryAfter });
-      return sendJson(reply, taskBody(located, true));
+      const state = await service.fail(params.id, token, { message, details, retryable, retryAfter });
+      return sendJson(reply, taskBody(state, true));
     },
   );
   app.post(
@@ -133,8 +133,8 @@ export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskCo
       },
     },
     async ({ params, body }, reply) => {
-      const located = await service.release(params.id, body.fencing_token, toMilliseconds(body.delay_seconds));
-      return sendJson(reply, taskBody(located, true));
+      const state = await service.release(params.id, body.fencing_token, toMilliseconds(body.delay_seconds));
+      return sendJson(reply, taskBody(state, true));
     },
   );
 }

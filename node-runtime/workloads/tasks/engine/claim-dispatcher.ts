@@ -8,11 +8,11 @@ import type { TaskContext } from "../context.ts";
 import { maintenanceProblem } from "../maintenance.ts";
 import type { TaskService } from "../task-service.ts";
 import type { TaskState } from "../task.ts";
-import { type Assignment, ClaimRound, type ClaimTerms } from "./claim-round.ts";
+import { type Assignment, ClaimRound, type Claimant } from "./claim-round.ts";
 import type { QueueState } from "./queue-state.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
 
-export interface ClaimRequest extends ClaimTerms {
+export interface ClaimRequest extends Claimant {
   /** Maximum number of tasks. */
   readonly limit: number;
   /** Milliseconds to wait for the first task. */

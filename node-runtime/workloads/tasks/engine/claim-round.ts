@@ -7,7 +7,8 @@ import { claim, deadLetter, passDeadline, type Transition } from "../transitions
 import type { QueueState } from "./queue-state.ts";
 import type { ReadyTask } from "./ready-queue.ts";
 
-export interface ClaimTerms {
+/** Who claims, and what. */
+export interface Claimant {
   readonly workerId: string;
   /** Empty means all types. */
   readonly types: readonly string[];
@@ -45,7 +46,7 @@ export class ClaimRound {
   }
 
   /** Removes the best tasks for a request from the ready queue. */
-  pick({ types }: ClaimTerms, limit: number): Assignment {
+  pick({ types }: Claimant, limit: number): Assignment {
     const { ready, limits } = this.#queue;
     const isClaimable = (type: string): boolean => {
       if (types.length === 0 && limits.getPolicy(type).queue?.isDeadLetterQueue) return false;
@@ -78,7 +79,7 @@ export class ClaimRound {
    * @param onCommit gets the claimed task
    * @returns false if the task has left its queue without a claim
    */
-  claim({ type, order }: ReadyTask, { workerId, lease }: ClaimTerms, onCommit: (claimed: TaskState) => void): boolean {
+  claim({ type, order }: ReadyTask, { workerId, lease }: Claimant, onCommit: (claimed: TaskState) => void): boolean {
     const queue = this.#queue;
     const stored = queue.find(getTaskIdFromKey(order));
     if (stored?.task.status !== "pending" || stored.task.type !== type) {

@@ -1,8 +1,7 @@
 /** Sends the requests that change tasks to the owner. If it cannot be reached, this node serves them. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { forwardingHeader } from "../../../cluster/peer-auth/peer-authenticator.ts";
-import type { RequestForwarder } from "../../request-forwarder.ts";
+import { isForwarded, type RequestForwarder } from "../../request-forwarder.ts";
 import { isOutdated, type Ownership } from "./ownership.ts";
 
 /** This node cannot serve while one of an earlier release does, so a request waits for that one to return or to leave. */
@@ -27,9 +26,7 @@ export function forwardToOwner(app: FastifyInstance, ownership: Ownership, forwa
   });
   app.addHook("preHandler", (request, reply, done) => {
     const isLocal =
-      ownership.remote === undefined ||
-      request.routeOptions.config.forwarded !== true ||
-      forwardingHeader in request.headers;
+      ownership.remote === undefined || request.routeOptions.config.forwarded !== true || isForwarded(request);
     if (isLocal) {
       done();
       return;

@@ -37,8 +37,8 @@ const visibilityChange = deletion.extend({ VisibilityTimeout });
 export const messageActions: Readonly<Record<string, Action>> = {
   SendMessage: defineAction(send, { QueueUrl, ...messageShape }, async (call, input) => {
     const { submission, checksums } = toMessage(call, await getQueue(call, input.QueueUrl), input);
-    const { located } = await call.deps.submitter.submit(submission, getActor(call.request));
-    return { MessageId: located.task.id, ...checksums };
+    const { state } = await call.deps.submitter.submit(submission, getActor(call.request));
+    return { MessageId: state.task.id, ...checksums };
   }),
   SendMessageBatch: defineAction(send, { QueueUrl, Entries }, async (call, input) => {
     const queue = await getQueue(call, input.QueueUrl);
@@ -57,7 +57,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
     );
     const Successful = valid.map(({ Id, checksums }, index) => ({
       Id,
-      MessageId: submitted[index]?.located.task.id,
+      MessageId: submitted[index]?.state.task.id,
       ...checksums,
     }));
     return { Successful, Failed };
@@ -95,7 +95,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
           system: [...input.AttributeNames, ...input.MessageSystemAttributeNames],
           user: input.MessageAttributeNames,
         };
-        return tasks.length === 0 ? {} : { Messages: tasks.map((located) => formatMessage(located, wanted)) };
+        return tasks.length === 0 ? {} : { Messages: tasks.map((state) => formatMessage(state, wanted)) };
       }),
   ),
   ...defineReport("DeleteMessage", deletion, deleteMessage),
@@ -183,8 +183,8 @@ function toMessage({ deps, request }: Call, queue: Queue, input: MessageInput): 
 async function deleteMessage({ deps, request }: Call, queue: Queue, entry: z.output<typeof deletion>): Promise<object> {
   const { id } = parseReceiptHandle(entry.ReceiptHandle, queue);
   try {
-    await deps.service.change(id, (located) => [
-      located.task.type === queue.name ? acknowledge(located, deps.now()) : null,
+    await deps.service.change(id, (state) => [
+      state.task.type === queue.name ? acknowledge(state, deps.now()) : null,
       getActor(request),
     ]);
   } catch (error) {
@@ -197,9 +197,9 @@ async function changeVisibility(call: Call, queue: Queue, entry: z.output<typeof
   const { reader, service, now } = call.deps;
   const { id, token } = parseReceiptHandle(entry.ReceiptHandle, queue);
   const lease = entry.VisibilityTimeout * 1000;
-  const located = await reader.find(id);
-  if (located?.task.type !== queue.name) throw messageUnavailable();
-  if (located.claim?.token === token && now() + lease > located.claim.claimedAt + (maxVisibilitySeconds + 1) * 1000) {
+  const state = await reader.find(id);
+  if (state?.task.type !== queue.name) throw messageUnavailable();
+  if (state.claim?.token === token && now() + lease > state.claim.claimedAt + (maxVisibilitySeconds + 1) * 1000) {
     const reason = `Total VisibilityTimeout for the message is beyond the limit [${maxVisibilitySeconds} seconds]`;
     throw invalidParameter(
       `Value ${entry.VisibilityTimeout} for parameter VisibilityTimeout is invalid. Reason: ${reason}.`,
@@ -209,7 +209,7 @@ async function changeVisibility(call: Call, queue: Queue, entry: z.output<typeof
     await (lease === 0 ? makeVisible(call, id, token) : service.heartbeat(id, token, lease));
   } catch (error) {
     if (!hasCode(error, "not-found") && !hasCode(error, "fencing-token-stale")) throw error;
-    throw located.task.status === "pending"
+    throw state.task.status === "pending"
       ? sqsError("MessageNotInflight", "The message is not in flight.")
       : messageUnavailable();
   }

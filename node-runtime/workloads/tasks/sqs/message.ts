@@ -175,10 +175,10 @@ function readPayload({ message, payload }: Task): Payload {
 
 /** @param wanted the names of system attributes, and the names or patterns of message attributes */
 export function formatMessage(
-  located: TaskState,
+  state: TaskState,
   wanted: { system: readonly string[]; user: readonly string[] },
 ): object {
-  const { task } = located;
+  const { task } = state;
   const { body, attributes = {}, trace_header, group_id } = readPayload(task);
   const system = Object.entries({
     SenderId: task.message?.sender ?? accountId,
@@ -193,7 +193,7 @@ export function formatMessage(
   const MessageAttributes = Object.fromEntries(user);
   return {
     MessageId: task.id,
-    ReceiptHandle: Buffer.from(`${task.type} ${task.id} ${located.claim?.token ?? 0}`).toString("base64url"),
+    ReceiptHandle: Buffer.from(`${task.type} ${task.id} ${state.claim?.token ?? 0}`).toString("base64url"),
     MD5OfBody: hash("md5", body),
     Body: body,
     ...(system.length > 0 && { Attributes: Object.fromEntries(system) }),

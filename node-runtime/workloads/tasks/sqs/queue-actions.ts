@@ -215,8 +215,8 @@ function applyRetention(call: Call, name: string, retention: number): Promise<vo
   const isOutdated = (task: Task): boolean =>
     task.message !== undefined && task.submittedAt <= began && task.deadline !== getDeadline(task);
   return changeUnfinished(call, name, isOutdated, ({ id }) =>
-    deps.service.change(id, (located) => [
-      located.task.type === name ? changeDeadline(located, getDeadline(located.task)) : null,
+    deps.service.change(id, (state) => [
+      state.task.type === name ? changeDeadline(state, getDeadline(state.task)) : null,
       getActor(request),
     ]),
   );
@@ -240,9 +240,9 @@ async function moveMessages(call: Call, source: Queue, destination: Queue | unde
       return;
     }
     const { name, retention } = destination ?? (await getByArn(call, deadLetter?.source));
-    await deps.service.change(id, (located) => {
-      const isWaiting = located.task.type === source.name && located.task.status === "pending";
-      return [isWaiting ? redrive(located, name, retention, deps.now()) : null, getActor(request)];
+    await deps.service.change(id, (state) => {
+      const isWaiting = state.task.type === source.name && state.task.status === "pending";
+      return [isWaiting ? redrive(state, name, retention, deps.now()) : null, getActor(request)];
     });
   };
   const matches = (task: Task): boolean => task.queuedAt <= began;

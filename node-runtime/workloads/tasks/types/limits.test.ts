@@ -40,8 +40,8 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
     const work = async (node: TasksWorkload, types: string[]) => {
       while (!finished.signal.aborted) {
         const request = { workerId: "w", types, limit: 2, wait: 20, signal: finished.signal };
-        for (const located of await node.dispatcher.claim(request).catch(() => [])) {
-          await complete(node, located);
+        for (const state of await node.dispatcher.claim(request).catch(() => [])) {
+          await complete(node, state);
           if ((completed += 1) === 60) finished.abort();
         }
       }
@@ -105,7 +105,7 @@ describe("the limits of a type", { timeout: 60_000 }, () => {
     const getId = ({ task }: TaskState) => task.id;
     assert.deepEqual(
       (await claim(one, [], 30)).map(getId),
-      submitted.map(({ located }) => getId(located)),
+      submitted.map(({ state }) => getId(state)),
     );
   });
 });

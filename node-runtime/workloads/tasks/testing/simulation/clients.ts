@@ -46,7 +46,7 @@ export class Clients {
     const response = await this.#nodes.send(({ service }) => service.submit({ ...body, payload }, "producer"));
     if (response.outcome === "rejected" && key === undefined) this.rejected.add(payload);
     if (response.outcome !== "ok") return;
-    const { id } = response.value.located.task;
+    const { id } = response.value.state.task;
     assert.equal(this.#history.of(id)[0]?.task.payload, payload, `acknowledged task ${id} is lost`);
     this.submitted.push(id);
   }
