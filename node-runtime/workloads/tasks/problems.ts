@@ -13,3 +13,7 @@ export const taskProblem = createProblemFactory(problemCodes);
 export function taskNotFound(id: string): ApiProblem {
   return new ApiProblem("not-found", `there is no task ${id}; it may have been removed after its retention period`);
 }
+
+export function hasCode(error: unknown, ...codes: readonly string[]): error is ApiProblem {
+  return error instanceof ApiProblem && codes.includes(error.code);
+}

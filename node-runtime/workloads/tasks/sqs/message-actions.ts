@@ -1,10 +1,9 @@
 /** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
-import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod";
 import { getRemoteHold } from "../../request-forwarder.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import { NoQuorumError, StoreUnavailableError } from "../../../store/errors.ts";
+import { hasCode } from "../problems.ts";
 import { getActor, toMilliseconds } from "../route-common.ts";
 import { acknowledge } from "../transitions.ts";
 import { accountId, type Action, type Call, defineAction, getQueue, parseInput, type Queue } from "./action.ts";
@@ -17,13 +16,13 @@ import {
   parseMessage,
   parseReceiptHandle,
 } from "./message.ts";
+import { waitOutElection } from "./outage.ts";
 
 const send = { permission: "tasks:submit" };
 /** A rejected deletion or extension would make the message run again. */
 const report = { permission: "tasks:work", rateLimit: "exempt" } as const;
 
 const maxVisibilitySeconds = 43_200;
-const maxElectionMilliseconds = 8_000;
 const maxBatchBytes = 1_048_576;
 
 const QueueUrl = z.string();
@@ -101,25 +100,6 @@ export const messageActions: Readonly<Record<string, Action>> = {
   ...defineReport("DeleteMessage", deletion, deleteMessage),
   ...defineReport("ChangeMessageVisibility", visibilityChange, changeVisibility),
 };
-
-/** A Celery worker exits if a poll fails, so a receive is repeated through an election. A longer outage is an error. */
-async function waitOutElection({ deps, request }: Call, receive: () => Promise<object>): Promise<object> {
-  let failingSince: number | undefined;
-  for (;;) {
-    try {
-      return await receive();
-    } catch (error) {
-      failingSince ??= performance.now();
-      const isTransient =
-        error instanceof StoreUnavailableError ||
-        error instanceof NoQuorumError ||
-        hasCode(error, "upgrade-in-progress");
-      const limit = Math.min(maxElectionMilliseconds, deps.settings().maxWait / 2);
-      if (!isTransient || performance.now() - failingSince > limit || request.signal.aborted) throw error;
-      await delay(100);
-    }
-  }
-}
 
 /** Defines an action on a received message, and its batch form. */
 function defineReport<Entry>(
@@ -226,8 +206,4 @@ function messageUnavailable(): Error {
   return invalidParameter(
     "Value for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.",
   );
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof ApiProblem && error.code === code;
 }
