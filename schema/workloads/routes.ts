@@ -4,6 +4,9 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 /** Requests that hold a connection for long. Each pool has a limit of the same name in `load_balancer.connections`. */
 export type LongLivedPool = "longPolls" | "streams" | "transfers";
 
+/** Marks a 200 response that replaces an error, and has its status and code. Metrics and logs record that status. */
+export const suppressedErrorHeader = "x-quorumkit-suppressed-error";
+
 /** How the load balancer proxies one class of requests. */
 export interface RouteClass {
   /** The `kind` label in the load balancer's metrics and access log. */
@@ -17,6 +20,8 @@ export interface RouteClass {
    * `always`: even a POST, after a broken connection or a 503, however long it has run.
    */
   retry: "never" | "unsent" | "idempotent" | "always";
+  /** Replaces the load balancer's own 429, 502, 503 and 504 responses, with status 200 and after a pause. The body is JSON. */
+  fallback?: { contentType: string; body: object };
   /** Default: the class shares the capacity of short requests. */
   pool?: LongLivedPool;
   /** By default, excess requests get 429. With either value, `connections.per_client` and `per_node` do not apply. */
@@ -68,11 +73,8 @@ export interface WorkloadRoutes {
   errorField?: { path: string; open: string; close: string };
   /** Under `path`, the load balancer's error responses are this JSON document instead of a problem document. */
   errorDocument?: { path: string; format: (status: number, detail: string) => object };
-  /**
-   * Replaces the load balancer's 429 response, for clients that would not retry it. `value` is a regular expression for the
-   * start of the header, and the first match wins.
-   */
-  rateLimitErrors?: readonly { header: string; value: string; status: number; document: object }[];
+  /** Replaces the body of the load balancer's 429 response. `value` is a regular expression for the start of the header. */
+  rateLimitError?: { header: string; value: string; document: object };
   /** Regular expressions for routes that the latency SLO ignores, because the client or an engine decides how long they take. */
   untimed?: readonly string[];
   /** Regular expressions for routes by which nodes forward requests. SLOs count a request only where it arrived. */

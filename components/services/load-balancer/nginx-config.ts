@@ -1,5 +1,6 @@
 /** Generates the part of the nginx config that does not change when nodes join or leave. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
+import { suppressedErrorHeader } from "@quorumkit/schema/internal/workloads/routes.ts";
 import { countWorkerConnections, poolMaps } from "./pools.ts";
 import { cacheZone, credentialMaps, limitZones } from "./limits.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
@@ -25,7 +26,7 @@ const accessLogFields: Readonly<Record<string, string>> = {
   kind: `"$request_kind"`,
   protocol: `"$server_protocol"`,
   tls: `"$ssl_protocol"`,
-  status: "$status",
+  status: "$logged_status",
   bytes_received: "$request_length",
   bytes_sent: "$bytes_sent",
   seconds: "$request_time",
@@ -38,7 +39,7 @@ const accessLogFields: Readonly<Record<string, string>> = {
 };
 
 /** The space-separated record for the balancer: kind, route, status, seconds, limits, and each node's status. */
-const requestsFormat = "$request_kind $request_route $status $request_time $limit_req_status,$limit_conn_status";
+const requestsFormat = "$request_kind $request_route $logged_status $request_time $limit_req_status,$limit_conn_status";
 
 /** Appended for the `adaptive` strategy: the address and the latency of each node that was tried. */
 const attemptsFormat = "|$upstream_addr|$upstream_header_time|$upstream_response_time";
@@ -52,6 +53,10 @@ function logLines(spec: Pick<ClusterSpec, "loadBalancer" | "monitoring">, layout
     ([name, value]) => `"${name}":${value}`,
   );
   return [
+    ...block(`map $sent_http_${suppressedErrorHeader.replaceAll("-", "_")} $logged_status`, [
+      `"~^(?<suppressed_status>[45][0-9]{2}) " $suppressed_status;`,
+      "default $status;",
+    ]),
     // Query strings may contain sensitive data, so no log includes them.
     `log_format access escape=json '{${line.join(",")}}';`,
     `log_format requests '${requestsFormat} $upstream_status${loadBalancer.strategy === "adaptive" ? attemptsFormat : ""}';`,

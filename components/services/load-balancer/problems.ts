@@ -1,6 +1,7 @@
 /** Returns errors that nginx itself generates as problem documents (RFC 9457), like those of the nodes. */
 import type { ClusterSpec, SystemName } from "@quorumkit/schema";
-import { getRouteClasses, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
+import { getRouteClasses, getWorkload, type RouteClass } from "@quorumkit/schema/internal/workloads.ts";
+import { suppressedErrorHeader } from "@quorumkit/schema/internal/workloads/routes.ts";
 import { block, headerVariable } from "./syntax.ts";
 
 interface Problem {
@@ -122,6 +123,14 @@ const overloaded: Problem = {
   outcome: true,
 };
 
+/** The errors that the `fallback` of a route class replaces. */
+const transientStatuses = [429, 502, 503, 504];
+
+/** nginx cannot sleep, so a fallback is padded to this size and sent at this rate per second. It takes up to two seconds. */
+const fallbackBytes = 256;
+
+const fallbackPath = "/.load-balancer/fallback/";
+
 /**
  * Defines `$outcome`: whether the failed request may have been applied, with the same values as the nodes use. If it is
  * unknown, only a read can determine it.
@@ -149,7 +158,7 @@ export function problemMaps(spec: Pick<ClusterSpec, "system">): string[] {
 
 /** Maps each error to its problem location. The location itself handles the statuses in `except`. */
 export function errorPages({ system }: Pick<ClusterSpec, "system">, except: readonly number[] = []): string[] {
-  const variableStatuses = getWorkload(system).routes?.rateLimitErrors === undefined ? [502] : [429, 502];
+  const variableStatuses = listFallbacks(system).length === 0 ? [502] : transientStatuses;
   return problems
     .filter(({ status }) => !except.includes(status))
     .flatMap(({ status, internal = [], early }) => [
@@ -164,8 +173,9 @@ export function errorPages({ system }: Pick<ClusterSpec, "system">, except: read
  * API.
  */
 export function problemLocations(headers: readonly string[], spec?: Pick<ClusterSpec, "system">): string[] {
-  const { errorField, errorDocument, rateLimitErrors = [] } = (spec && getWorkload(spec.system).routes) ?? {};
-  return problems.flatMap((problem) => {
+  const { errorField, errorDocument, rateLimitError } = (spec && getWorkload(spec.system).routes) ?? {};
+  const fallbacks = spec === undefined ? [] : listFallbacks(spec.system);
+  const documents = problems.flatMap((problem) => {
     const { status, retryAfter, early } = problem;
     const detail =
       (spec !== undefined && status === 413 ? describeBodyLimits(spec.system) : undefined) ?? problem.detail;
@@ -182,11 +192,17 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
         : [`default_type "";`, "add_header Content-Type $error_type always;"]),
       ...headers,
       ...(retryAfter === undefined ? [] : [`add_header Retry-After ${retryAfter} always;`]),
-      ...(status === 429 ? rateLimitErrors : []).flatMap((error) =>
-        block(`if (${headerVariable(error.header)} ~ "^${error.value}")`, [
-          respond(JSON.stringify(error.document), error.status),
+      ...(transientStatuses.includes(status) ? fallbacks : []).flatMap(({ route }) =>
+        block(`if ($request_route = ${route})`, [
+          `set $suppressed_error "${status} ${problem.code}";`,
+          `rewrite ^ ${fallbackPath}${route} last;`,
         ]),
       ),
+      ...(status === 429 && rateLimitError !== undefined
+        ? block(`if (${headerVariable(rateLimitError.header)} ~ "^${rateLimitError.value}")`, [
+            respond(JSON.stringify(rateLimitError.document)),
+          ])
+        : []),
       ...ifOverloaded("application/problem+json", formatProblemDocument(overloaded, errorField !== undefined)),
       ...(errorDocument === undefined
         ? []
@@ -202,6 +218,24 @@ export function problemLocations(headers: readonly string[], spec?: Pick<Cluster
       respond(formatProblemDocument({ ...problem, detail }, errorField !== undefined)),
     ]);
   });
+  return [...documents, ...fallbacks.flatMap((fallback) => fallbackLocation(fallback, headers))];
+}
+
+type Fallback = NonNullable<RouteClass["fallback"]> & { route: string };
+
+function listFallbacks(system: SystemName): Fallback[] {
+  return [...getRouteClasses(system)].flatMap(([route, { fallback }]) => (fallback ? [{ route, ...fallback }] : []));
+}
+
+function fallbackLocation({ route, contentType, body }: Fallback, headers: readonly string[]): string[] {
+  return block(`location = ${fallbackPath}${route}`, [
+    "internal;",
+    `default_type ${contentType};`,
+    ...headers,
+    `add_header ${suppressedErrorHeader} $suppressed_error;`,
+    `limit_rate ${fallbackBytes};`,
+    `return 200 '${JSON.stringify(body).padEnd(fallbackBytes)}';`,
+  ]);
 }
 
 /** nginx cannot use a named location before it has read the path, so early problems have an internal path. */

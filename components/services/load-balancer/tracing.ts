@@ -17,7 +17,7 @@ const spanFields = {
   method: "$request_method",
   scheme: "$scheme",
   route: "$request_route",
-  status: "$status",
+  status: "$logged_status",
   end: "$msec",
   seconds: "$request_time",
   nodes: "$upstream_addr",

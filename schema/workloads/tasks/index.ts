@@ -2,7 +2,7 @@ import type { TypedWorkload } from "../definition.ts";
 import { taskMetrics } from "./metrics.ts";
 import { tasks } from "./options.ts";
 import { optionUse } from "./option-use.ts";
-import { rateLimitErrors, table } from "./routes.ts";
+import { rateLimitError, table } from "./routes.ts";
 import { rules } from "./rules.ts";
 import { system } from "./system.ts";
 import { data } from "./data.ts";
@@ -15,7 +15,7 @@ export const tasksWorkload: TypedWorkload<typeof shape> = {
   data,
   routes: {
     table,
-    rateLimitErrors,
+    rateLimitError,
     untimed: [
       "/api/(v1/)?tasks/(claim|retry)",
       "/sqs/(ReceiveMessage|SetQueueAttributes|PurgeQueue|DeleteQueue|StartMessageMoveTask)",

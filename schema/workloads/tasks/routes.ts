@@ -8,12 +8,13 @@ const sqsAction = "AmazonSQS\\.";
 export const sqsUrlPattern = "/(?:[0-9]{12}/[A-Za-z0-9_.-]+/?)?";
 
 const write = { kind: "write", upstream: "leader", retry: "unsent" } as const;
+const noMessages = { contentType: "application/x-amz-json-1.0", body: {} };
 
 export const table: NonNullable<WorkloadRoutes["table"]> = {
   classes: {
     claim: { ...write, pool: "longPolls" },
     // A Celery worker exits if a poll fails. The messages of a lost response become visible again.
-    receive: { ...write, pool: "longPolls", retry: "always" },
+    receive: { ...write, pool: "longPolls", retry: "always", fallback: noMessages },
     // A rejected heartbeat or result would make the task run again, which adds to the load.
     report: { ...write, rateLimit: "exempt" },
   },
@@ -36,10 +37,8 @@ export const table: NonNullable<WorkloadRoutes["table"]> = {
 };
 
 /** The SDKs retry by the error's name. */
-const document = { __type: "com.amazonaws.sqs#RequestThrottled", message: "a limit of the load balancer was exceeded" };
-
-export const rateLimitErrors: NonNullable<WorkloadRoutes["rateLimitErrors"]> = [
-  // A Celery worker exits if a poll gets 429.
-  { header, value: `${sqsAction}ReceiveMessage$`, status: 503, document },
-  { header, value: sqsAction, status: 429, document },
-];
+export const rateLimitError: NonNullable<WorkloadRoutes["rateLimitError"]> = {
+  header,
+  value: sqsAction,
+  document: { __type: "com.amazonaws.sqs#RequestThrottled", message: "a limit of the load balancer was exceeded" },
+};

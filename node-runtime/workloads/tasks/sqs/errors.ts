@@ -86,9 +86,7 @@ export function sendError(error: unknown, request: FastifyRequest, reply: Fastif
     problem.statusCode === 415
       ? `only the JSON protocol (${contentType}) is supported; upgrade the AWS SDK`
       : problem.message;
-  // A Celery worker exits if a poll gets 429.
-  const isThrottledPoll = status === 429 && request.routeOptions.config.waits === true;
-  void reply.code(isThrottledPoll ? 503 : status).headers(problem.headers);
+  void reply.code(status).headers(problem.headers);
   void reply.header("x-amzn-query-error", `${code};${status < 500 ? "Sender" : "Receiver"}`);
   return sendResult(reply, { __type: `com.amazonaws.sqs#${name}`, message });
 }

@@ -73,7 +73,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
       MessageAttributeNames: names,
     },
     (call, input) =>
-      waitOutElection(call, async () => {
+      waitOutElection(call, input.WaitTimeSeconds, async () => {
         const { deps, request } = call;
         const queue = await getQueue(call, input.QueueUrl);
         const { maxClaim, maxWait } = deps.settings();

@@ -11,6 +11,7 @@ import type { TaskComponents } from "../index.ts";
 import { type Action, defineAction } from "./action.ts";
 import { contentType, sendError, sendResult, sqsError } from "./errors.ts";
 import { messageActions } from "./message-actions.ts";
+import { isPollInOutage, recordSuppressedErrors, sendEmptyPoll } from "./outage.ts";
 import { queueActions } from "./queue-actions.ts";
 
 const targetPrefix = "AmazonSQS.";
@@ -39,7 +40,10 @@ export function rewriteSqsUrl(url: string, { method, headers }: Pick<IncomingMes
 
 export function sqsRoutes(parent: FastifyInstance, deps: TaskComponents): void {
   void parent.register((app, _options, done) => {
-    app.setErrorHandler(sendError);
+    app.setErrorHandler((error, request, reply) =>
+      isPollInOutage(error, request) ? sendEmptyPoll(error, request, reply) : sendError(error, request, reply),
+    );
+    recordSuppressedErrors(app);
     app.removeAllContentTypeParsers();
     app.addContentTypeParser(contentType, { parseAs: "buffer" }, (_request, body, parsed) => {
       parsed(null, body);
