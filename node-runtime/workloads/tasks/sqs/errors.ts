@@ -84,11 +84,22 @@ export function sendError(error: unknown, request: FastifyRequest, reply: Fastif
   const { name, code, status } = describeError(isLongBatch ? sqsError("BatchRequestTooLong", "") : problem);
   const message =
     problem.statusCode === 415
-      ? `only the JSON protocol (${contentType}) is supported; upgrade the AWS SDK`
+      ? `only the JSON protocol (${contentType}) is supported; upgrade the AWS SDK (see docs/sqs.md)`
       : problem.message;
   void reply.code(status).headers(problem.headers);
-  void reply.header("x-amzn-query-error", `${code};${status < 500 ? "Sender" : "Receiver"}`);
+  const fault = status < 500 ? "Sender" : "Receiver";
+  const isQueryProtocol = request.url === "/sqs/Unsupported" && request.headers["x-amz-target"] === undefined;
+  if (isQueryProtocol) {
+    const details = `<Type>${fault}</Type><Code>${code}</Code><Message>${escapeXml(message)}</Message>`;
+    const requestId = `<RequestId>${escapeXml(request.id)}</RequestId>`;
+    return reply.type("text/xml").send(`<ErrorResponse><Error>${details}</Error>${requestId}</ErrorResponse>`);
+  }
+  void reply.header("x-amzn-query-error", `${code};${fault}`);
   return sendResult(reply, { __type: `com.amazonaws.sqs#${name}`, message });
+}
+
+function escapeXml(text: string): string {
+  return text.replace(/[<>&]/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 
 export function sendResult(reply: FastifyReply, result: object): FastifyReply {
