@@ -54,7 +54,12 @@ export async function startSingleNode(t: TestContext, config: Record<string, unk
 export async function startCluster(
   t: TestContext,
   loadBalancer: object = {},
-): Promise<{ running: RunningCluster; env: Environment; metricsUrl: string }> {
+): Promise<{
+  running: RunningCluster;
+  env: Environment;
+  metricsUrl: string;
+  restartBalancer: (whileDown: () => Promise<unknown>) => Promise<void>;
+}> {
   const running = await RunningCluster.start(t, 3, { security });
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);
   const validity = [Date.now(), Date.now() + 86_400_000] as const;
@@ -70,12 +75,21 @@ export async function startCluster(
     load_balancer: { http_port: http, https_port: https, tls, ...loadBalancer },
   });
   assert.ok(spec, JSON.stringify(errors));
-  const { url } = await startBalancer(t, spec, running.cluster.members, { status, metrics, requests });
-  await until("a node is routed", 60_000, async () => (await fetch(`${url}/health`)).ok || undefined);
+  const launchBalancer = async () => {
+    const { url, program } = await startBalancer(t, spec, running.cluster.members, { status, metrics, requests });
+    await until("a node is routed", 60_000, async () => (await fetch(`${url}/health`)).ok || undefined);
+    return program;
+  };
+  let balancer = await launchBalancer();
   const caFile = await write("ca.crt", ca.certificate);
   const env = createEnvironment(t, `https://127.0.0.1:${https}`);
   return {
     running,
+    restartBalancer: async (whileDown) => {
+      await balancer.stop();
+      await whileDown();
+      balancer = await launchBalancer();
+    },
     metricsUrl: `http://127.0.0.1:${metrics}/metrics`,
     env: { ...env, AWS_CA_BUNDLE: caFile, NODE_EXTRA_CA_CERTS: caFile },
   };

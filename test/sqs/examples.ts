@@ -2,17 +2,18 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
+import { run } from "../support/command.ts";
 import { root } from "../support/toolchain.ts";
 import type { Environment } from "./deployment.ts";
 import { python } from "./python.ts";
 
 /** Returns the first code block under a heading. */
 export function readExample(heading: string): string {
-  const pattern = new RegExp(`^## ${heading}\n.*?^\`\`\`\\w+\n(.*?)^\`\`\`$`, "ms");
+  const pattern = new RegExp(`^##+ ${heading}\n.*?^\`\`\`\\w+\n(.*?)^\`\`\`$`, "ms");
   const [, program] = pattern.exec(readFileSync(join(root, "docs/sqs.md"), "utf8")) ?? [];
   assert.ok(program, heading);
   return program;
@@ -52,19 +53,37 @@ export function startWorker(t: TestContext, command: string, args: string[], cwd
   return worker;
 }
 
-/** Also writes the module `tasks` to the home folder, for producers. */
-export function startCelery(t: TestContext, env: Environment, { exitsOnFailedPoll = false } = {}): Worker {
-  const program = readExample("Celery");
-  const unpatched = program.replace(/^Channel\._on_messages_ready = .*$/m, "");
-  assert.notEqual(unpatched, program);
-  writeFileSync(join(env.HOME, "tasks.py"), exitsOnFailedPoll ? unpatched : program);
-  return startWorker(
-    t,
-    python,
-    ["-m", "celery", "-A", "tasks", "worker", "--concurrency=2", "--prefetch-multiplier=20"],
-    env.HOME,
-    env,
-  );
+/** Writes the module `tasks` to the home folder, for workers and producers. */
+function writeTasks({ HOME }: Environment): void {
+  writeFileSync(join(HOME, "tasks.py"), readExample("Celery"));
+}
+
+/** Runs the guide's command on a copy of certifi in the home folder, where Python finds it first. */
+async function trustCa(env: Environment): Promise<void> {
+  const { AWS_CA_BUNDLE: caFile, HOME: cwd } = env;
+  if (caFile === undefined) return;
+  const certifi = await run(python, ["-I", "-c", "import certifi; print(certifi.__path__[0], end='')"], { env });
+  cpSync(certifi, join(cwd, "certifi"), { recursive: true });
+  cpSync(caFile, join(cwd, "ca.crt"));
+  const PATH = `${dirname(python)}:${env["PATH"]}`;
+  await run("sh", ["-ec", readExample("Trust the cluster's CA")], { cwd, env: { ...env, PATH } });
+}
+
+export async function startCelery(t: TestContext, env: Environment): Promise<Worker> {
+  writeTasks(env);
+  await trustCa(env);
+  const args = ["-m", "celery", "-A", "tasks", "worker", "--concurrency=2", "--prefetch-multiplier=20"];
+  return startWorker(t, python, args, env.HOME, env);
+}
+
+/** Starts a worker that polls with boto3. */
+export function startBlockingCelery(t: TestContext, env: Environment): Worker {
+  writeTasks(env);
+  return startWorker(t, python, ["-c", readExample("Survive network errors")], env.HOME, env);
+}
+
+export async function sendCeleryTask(env: Environment, order: string): Promise<void> {
+  await run(python, ["-c", `import tasks; tasks.ship.delay("${order}")`], { env, cwd: env.HOME });
 }
 
 export function startConsumer(t: TestContext, env: Environment): Worker {

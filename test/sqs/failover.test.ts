@@ -3,8 +3,15 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
-import { monitorKey, signer, startCluster } from "./deployment.ts";
-import { startCelery, startConsumer, startWorker } from "./examples.ts";
+import { type Environment, monitorKey, signer, startCluster } from "./deployment.ts";
+import {
+  sendCeleryTask,
+  startBlockingCelery,
+  startCelery,
+  startConsumer,
+  startWorker,
+  type Worker,
+} from "./examples.ts";
 import { python } from "./python.ts";
 
 const perWorker = 5_000;
@@ -21,7 +28,7 @@ test("Celery and sqs-consumer process 10,000 tasks while the leader is killed th
   const { running, env } = await startCluster(t);
   await run(python, ["-c", createQueues], { env });
   const workers = {
-    celery: startCelery(t, { ...env, ...signer }, { exitsOnFailedPoll: true }),
+    celery: await startCelery(t, { ...env, ...signer }),
     consumer: startConsumer(t, env),
   };
   const args = [join(import.meta.dirname, "produce.py"), String(perWorker)];
@@ -60,4 +67,45 @@ test("Celery and sqs-consumer process 10,000 tasks while the leader is killed th
     assert.deepEqual(new Set(shipped), new Set(Array.from({ length: perWorker }, (_, order) => String(order))), name);
     t.diagnostic(`${name} processed ${shipped.length - perWorker} tasks more than once`);
   }
+});
+
+async function expectShipped(worker: Worker, env: Environment, order: string): Promise<void> {
+  await until(`${order} is sent`, 180_000, () => sendCeleryTask(env, order).then(() => true));
+  await until(`${order} is shipped`, 180_000, () =>
+    Promise.resolve(worker.shipped.includes(order) || !worker.isRunning() || undefined),
+  ).finally(() => {
+    assert.ok(worker.shipped.includes(order), worker.log.join("\n"));
+  });
+}
+
+test("a Celery worker survives the loss of the quorum and of all nodes, and its polls count as errors", async (t) => {
+  const { running, env, metricsUrl } = await startCluster(t);
+  await run(python, ["-c", createQueues], { env });
+  const worker = await startCelery(t, env);
+  const countErrors = async (): Promise<number> => {
+    const metrics = await (await fetch(metricsUrl)).text();
+    return Number(/requests_total\{kind="write",status="503"\} (\d+)/.exec(metrics)?.[1] ?? 0);
+  };
+  await expectShipped(worker, env, "before");
+  const ids = running.others();
+  for (const victims of [ids.slice(0, 2), ids.slice(2)]) {
+    await Promise.all(victims.map((id) => running.kill(id)));
+    const wanted = (await countErrors()) + 3;
+    const hasPolled = async () => (await countErrors()) >= wanted || !worker.isRunning() || undefined;
+    await until("three more polls have failed", 180_000, hasPolled);
+    assert.ok(worker.isRunning(), worker.log.join("\n"));
+  }
+  for (const id of ids) running.launch(id);
+  await running.ready();
+  await expectShipped(worker, env, "after");
+});
+
+test("a Celery worker without the event loop trusts AWS_CA_BUNDLE, and survives the load balancer's outage", async (t) => {
+  const { env, restartBalancer } = await startCluster(t);
+  await run(python, ["-c", createQueues], { env });
+  const worker = startBlockingCelery(t, env);
+  await expectShipped(worker, env, "before");
+  const hasNoticed = () => worker.log.some((line) => line.includes("Cannot connect")) || !worker.isRunning();
+  await restartBalancer(() => until("it fails to connect", 180_000, () => Promise.resolve(hasNoticed() || undefined)));
+  await expectShipped(worker, env, "after");
 });
