@@ -1142,7 +1142,7 @@ export interface TasksArgs {
   sweepInterval?: Input<string>;
   /** Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Impact: if lowered, locks out clients whose tasks take longer. Range: 1s to 365d. Apply mode: hot. */
   defaultDeadline?: Input<string>;
-  /** Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After. Impact: if lowered, locks out submitters while more tasks are queued. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of pending and scheduled tasks. A type without a limit in `types` may use 90% of what the others leave. Further submissions get status 429 with Retry-After. Impact: if lowered, locks out submitters while more tasks are queued. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
   maxQueued?: Input<number>;
   /** Maximum number of tasks that one request may claim. Impact: if lowered, locks out workers that claim more tasks at once. Default: 100. Range: 1 to 1000. Unit: tasks. Apply mode: hot. */
   maxClaim?: Input<number>;
@@ -1155,6 +1155,10 @@ export interface TasksArgs {
   priorities?: Input<TasksPrioritiesArgs>;
   retry?: Input<TasksRetryArgs>;
   retention?: Input<TasksRetentionArgs>;
+  /** Task types with settings of their own. Impact: if the retention of a type is reduced, deletes its older finished tasks and their results; if an entry with `sqs` is removed, locks out the clients of its SQS queue. Its messages stay as tasks; if an entry with limits is added, limits or deletes the existing tasks of that type, if it has any (a warning). Apply mode: hot. */
+  types?: Input<Input<TasksTypesItemArgs>[]>;
+  /** Cron schedules. Impact: if an entry is removed, stops its tasks, and forgets a pause (a warning). Apply mode: hot. */
+  schedules?: Input<Input<TasksSchedulesItemArgs>[]>;
   keyValue?: Input<TasksKeyValueArgs>;
 }
 
@@ -1180,18 +1184,110 @@ export interface TasksRetryArgs {
   maxDelay?: Input<string>;
 }
 
-/** Retention of finished tasks and of the operations log. */
+/** Retention of finished tasks and of the operations log. Above a limit, the type that has the most loses its oldest tasks. */
 export interface TasksRetentionArgs {
   /** How long a completed or cancelled task is kept. Impact: if lowered, deletes older finished tasks and their results. Default: "7d". Range: 1m to 365d. Apply mode: hot. */
   finishedTasks?: Input<string>;
-  /** Maximum number of completed and cancelled tasks to keep. The oldest are deleted first. Impact: if lowered, deletes the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of completed and cancelled tasks to keep. Impact: if lowered, deletes the oldest finished tasks and their results. Default: 100000. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
   maxFinishedTasks?: Input<number>;
   /** How long a failed task is kept. If unset, it equals `finished_tasks`. Impact: if lowered, deletes older failed tasks. Range: 1m to 365d. Apply mode: hot. */
   failedTasks?: Input<string>;
-  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`. Impact: if lowered, deletes the oldest failed tasks. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. If unset, it equals `max_finished_tasks`. Impact: if lowered, deletes the oldest failed tasks. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
   maxFailedTasks?: Input<number>;
+  /** Maximum size of all finished tasks. Regardless of it, they are deleted before they would fill the store. Impact: if lowered, deletes the oldest finished tasks and their results. Range: 1Mi to . Apply mode: hot. */
+  maxSize?: Input<string>;
   /** Maximum number of entries in the operations log. The oldest are deleted first. Impact: if lowered, deletes the oldest entries of the operations log. Default: 1000000. Range: 1000 to 100000000. Unit: operations. Apply mode: hot. */
   maxOperations?: Input<number>;
+}
+
+/** The settings of one task type. The API cannot change those that are set here. */
+export interface TasksTypesItemArgs {
+  /** The type. Apply mode: hot. */
+  name: Input<string>;
+  /** Maximum number of running tasks. Range: 1 to 1000000. Unit: tasks. Apply mode: hot. */
+  concurrency?: Input<number>;
+  rateLimit?: Input<TasksTypesRateLimitItemArgs>;
+  /** Maximum number of pending and scheduled tasks, including the type's dead letters. Impact: if lowered, locks out submitters while more tasks are queued. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
+  maxQueued?: Input<number>;
+  /** Maximum size of the unfinished tasks and dead letters. Impact: if lowered, locks out submitters while more data is queued. Range: 1Ki to . Apply mode: hot. */
+  maxQueuedSize?: Input<string>;
+  retry?: Input<TasksTypesRetryItemArgs>;
+  retention?: Input<TasksTypesRetentionItemArgs>;
+  /** The type that gets the tasks whose last attempt has failed. Impact: if set or changed, hides the tasks of that type from workers that claim all types (a warning). Apply mode: hot. */
+  deadLetterQueue?: Input<string>;
+  sqs?: Input<TasksTypesSqsItemArgs>;
+}
+
+/** How many tasks of the type may be claimed in each period. */
+export interface TasksTypesRateLimitItemArgs {
+  /** Claims in each period. Range: 1 to 1000000000. Unit: claims. Apply mode: hot. */
+  limit: Input<number>;
+  /** Length of the period. Range: 100ms to 24h. Apply mode: hot. */
+  period: Input<string>;
+}
+
+/** Each option replaces that of `tasks.retry`. */
+export interface TasksTypesRetryItemArgs {
+  /** The default and the maximum number of attempts. With `dead_letter_queue`, also the receives of an SQS message, which are 10 by default. Impact: if lowered, locks out clients that request more attempts. Range: 1 to 1000. Unit: attempts. Apply mode: hot. */
+  maxAttempts?: Input<number>;
+  /** Delay before the first retry. Range: 0s to 1h. Apply mode: hot. */
+  delay?: Input<string>;
+  /** Factor by which the delay grows. Range: 1.0 to 10.0. Apply mode: hot. */
+  backoff?: Input<number>;
+  /** Maximum delay. Range: 0s to 24h. Apply mode: hot. */
+  maxDelay?: Input<string>;
+}
+
+/** A period replaces that of `tasks.retention`. Its counts and its size still limit the total. */
+export interface TasksTypesRetentionItemArgs {
+  /** How long a completed or cancelled task is kept. Range: 1m to 365d. Apply mode: hot. */
+  finishedTasks?: Input<string>;
+  /** How long a failed task is kept. Range: 1m to 365d. Apply mode: hot. */
+  failedTasks?: Input<string>;
+  /** Maximum number of completed and cancelled tasks to keep. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  maxFinishedTasks?: Input<number>;
+  /** Maximum number of failed tasks to keep. Range: 0 to 10000000. Unit: tasks. Apply mode: hot. */
+  maxFailedTasks?: Input<number>;
+  /** Maximum size of the finished tasks to keep. Range: 1Ki to . Apply mode: hot. */
+  maxSize?: Input<string>;
+  /** Deletes a task and its result as soon as it completes. Impact: if enabled, deletes each task and its result on completion. Default: false. Apply mode: hot. */
+  deleteOnCompletion?: Input<boolean>;
+}
+
+/** Makes the type an SQS queue. If its name ends in `.fifo`, it is a FIFO queue. */
+export interface TasksTypesSqsItemArgs {
+  /** How long a received message is hidden. Default: "30s". Range: 0s to 12h. Apply mode: hot. */
+  visibilityTimeout?: Input<string>;
+  /** How long a message may wait. Impact: if lowered, deletes older messages. Default: "4d". Range: 1m to 14d. Apply mode: hot. */
+  messageRetention?: Input<string>;
+  /** How long a new message is hidden. Default: "0s". Range: 0s to 15m. Apply mode: hot. */
+  delay?: Input<string>;
+  /** How long a receive waits by default. Default: "0s". Range: 0s to 20s. Apply mode: hot. */
+  receiveWait?: Input<string>;
+  /** Deduplicates a FIFO queue's messages by their bodies. Default: false. Apply mode: hot. */
+  contentBasedDeduplication?: Input<boolean>;
+}
+
+/** A cron schedule. The API can pause, resume and run it, but not change it. */
+export interface TasksSchedulesItemArgs {
+  /** The type of its tasks. Apply mode: hot. */
+  type: Input<string>;
+  /** Unique among the schedules of the type. Apply mode: hot. */
+  name: Input<string>;
+  /** Five fields, or six with seconds first, or a name such as `@daily`. Apply mode: hot. */
+  cron: Input<string>;
+  /** An IANA name, such as `Europe/Berlin`. Default: "UTC". Apply mode: hot. */
+  timeZone?: Input<string>;
+  /** Which slots fire after an outage. Default: "latest". Apply mode: hot. */
+  missedSlots?: Input<"latest" | "skip" | "all">;
+  /** Whether a slot fires while the previous task is unfinished. Default: "allow". Apply mode: hot. */
+  overlap?: Input<"allow" | "skip">;
+  /** The payload of each task. It is not secret. Apply mode: hot. */
+  payload?: Input<Record<string, unknown>>;
+  /** The priority of each task. Range: -1000 to 1000. Apply mode: hot. */
+  priority?: Input<number>;
+  /** The time limit of an attempt. Range: 1s to 365d. Apply mode: hot. */
+  timeout?: Input<string>;
 }
 
 /** A store for JSON values, with compare-and-set and watches. */

@@ -205,6 +205,8 @@ export interface StoreStatus {
   readonly usedShare?: number;
   /** The store rejects new data if this reaches 1. On etcd, it includes history. Undefined if the limit is unknown. */
   readonly capacityShare?: number | undefined;
+  /** The size at which `capacityShare` is 1. */
+  readonly capacityBytes?: number | undefined;
   /** Whether writes are accepted. */
   readonly healthy: boolean;
   /** The latest failure of the store itself, kept after recovery; null if there was none. */

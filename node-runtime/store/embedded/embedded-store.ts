@@ -37,7 +37,7 @@ import { ensureDatabaseFile } from "./location.ts";
 import { type DirectoryLock, lockDirectory, lockLinkedDatabase } from "./lock.ts";
 import { computeChecksum, Reader } from "./reader.ts";
 import { defaultPragmas, openForReading, type Pragmas } from "./schema.ts";
-import { usedShare } from "./space.ts";
+import { getCapacityBytes, usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
 import type { CommitChanges, CommittedState, OpenedState } from "./write-thread.ts";
 
@@ -201,6 +201,7 @@ class EmbeddedStore implements Store {
         walBytes,
         usedShare: share,
         capacityShare: share,
+        capacityBytes: getCapacityBytes(this.#components.limit.bytes),
         healthy: committer.healthy && this.#full === null,
         lastError: (committer.healthy ? this.#full : null) ?? committer.lastFailure,
         commitLatency: committer.latency.summary(),

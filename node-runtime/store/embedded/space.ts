@@ -20,7 +20,11 @@ const incrementalVacuum = 2;
 
 /** Returns the fraction of the limit used by live data. The store is full at 1 or above. */
 export function usedShare(liveBytes: number, maximumBytes: number): number {
-  return liveBytes / (maximumBytes * (1 - minHistoryShare));
+  return liveBytes / getCapacityBytes(maximumBytes);
+}
+
+export function getCapacityBytes(maximumBytes: number): number {
+  return maximumBytes * (1 - minHistoryShare);
 }
 
 export class SpaceManager {

@@ -45,7 +45,7 @@ import { type EtcdContext, Leadership, StoreHealth } from "./health.ts";
 import { Leases } from "./leases.ts";
 import type { MemberMonitor } from "./monitor.ts";
 import { ReadBarrier, Reader } from "./reader.ts";
-import { getCapacityShare, SizeLimit } from "./size-limit.ts";
+import { getCapacity, SizeLimit } from "./size-limit.ts";
 import { CompactionProbe } from "./watch-call.ts";
 import { WatchHub } from "./watch-hub.ts";
 
@@ -161,7 +161,7 @@ export class EtcdStore implements Store {
         keys: feed.keys,
         sizeBytes: current.sizeBytes,
         walBytes: null,
-        capacityShare: getCapacityShare(current),
+        ...getCapacity(current),
         healthy: health.healthy,
         lastError: health.lastError,
         commitLatency: health.latency.summary(),

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { usableQuotaShare } from "@quorumkit/schema/internal/quota.ts";
 import { StoreFullError } from "../errors.ts";
 import { addsData, type GrowthRestrictions } from "../growth.ts";
-import type { Entry, Operation, PutOperation, TxnRequest, TxnResult } from "../store.ts";
+import type { Entry, Operation, PutOperation, StoreStatus, TxnRequest, TxnResult } from "../store.ts";
 import { createUnavailableError } from "./failures.ts";
 import type { MemberMonitor, MemberView } from "./monitor.ts";
 
@@ -19,13 +19,13 @@ const updateShare = 0.88;
 /** Enough for a change of status. */
 const negligibleGrowthBytes = 640;
 
-/** See `StoreStatus.capacityShare`. */
-export function getCapacityShare({ sizeInUseBytes, quotaBytes }: MemberView): number | undefined {
-  return quotaBytes > 0 ? sizeInUseBytes / (quotaBytes * usableQuotaShare) : undefined;
+export function getCapacity(view: MemberView): Pick<StoreStatus, "capacityBytes" | "capacityShare"> {
+  const capacityBytes = view.quotaBytes * usableQuotaShare;
+  return capacityBytes > 0 ? { capacityBytes, capacityShare: view.sizeInUseBytes / capacityBytes } : {};
 }
 
 export function isAtSizeLimit(view: MemberView): boolean {
-  return (getCapacityShare(view) ?? 0) >= 1;
+  return (getCapacity(view).capacityShare ?? 0) >= 1;
 }
 
 export function createSizeLimitError({ quotaBytes }: MemberView): StoreFullError {

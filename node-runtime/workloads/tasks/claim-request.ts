@@ -68,6 +68,6 @@ async function getDefaultTypes(request: FastifyRequest, { policies }: TaskCompon
   const allowed = getAllowedTypes(request);
   if (allowed.length <= 1) return allowed;
   const stored = await Promise.all(allowed.map((type) => policies.read(type)));
-  const types = allowed.filter((_, index) => stored[index]?.queue?.isDeadLetterQueue !== true);
+  const types = allowed.filter((_, index) => stored[index]?.isDeadLetterQueue !== true);
   return types.length === 0 ? allowed : types;
 }

@@ -184,7 +184,7 @@ it("limit waiters to half of the connections; a further claim takes what is avai
   await assert.rejects(claim("build"), {
     code: "overloaded",
     headers: { "retry-after": "5", connection: "close" },
-    message: /5 claims are already waiting/,
+    message: /all types share a limit of 5 /,
   });
   assert.deepEqual(await claim("build", 0), []);
   await submit(tasks, { type: "build" });

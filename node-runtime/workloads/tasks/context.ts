@@ -1,10 +1,12 @@
 /** The node's services and the components that all parts of the workload share. */
 import type { WorkloadContext } from "../workload.ts";
+import type { BulkOperations } from "./bulk/bulk-operations.ts";
 import type { Engine } from "./engine/engine.ts";
 import type { Ownership } from "./engine/ownership.ts";
 import type { MaintenanceMode } from "./maintenance.ts";
 import type { TaskMetrics } from "./metrics.ts";
 import type { TaskSettings } from "./settings.ts";
+import type { StoreSpace } from "./store-space.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TypeCounts } from "./types/type-counts.ts";
 import type { TypePolicies } from "./types/type-policies.ts";
@@ -33,4 +35,6 @@ export interface TaskContext extends NodeServices {
   maintenance: MaintenanceMode;
   policies: TypePolicies;
   counts: TypeCounts;
+  space: StoreSpace;
+  bulk: BulkOperations;
 }

@@ -81,7 +81,9 @@ describe("tasks in format 2", () => {
   it("are read, counted, finished and removed like new ones", async (test) => {
     const { store, tasks, clock, token, claimAll } = await setUp(test);
     const assertCounts = async () => {
-      assert.deepEqual((await tasks.counts.current()).get("a"), await recount(store));
+      const usage = (await tasks.counts.current()).get("a");
+      assert.partialDeepStrictEqual(usage, await recount(store));
+      assert.deepEqual(await tasks.engine.run((queue) => queue.usage.get("a")), usage);
       assert.deepEqual((await sumLedgers(tasks)).counts, await recount(store));
     };
     for (const [status, id] of Object.entries(ids) as [keyof typeof ids, string][]) {

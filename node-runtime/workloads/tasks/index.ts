@@ -16,17 +16,24 @@ import { registerGauges, TaskMetrics } from "./metrics.ts";
 import { operationRoutes } from "./operation-routes.ts";
 import { enforceAllowedTypes } from "./allowed-types.ts";
 import { batchCompletionRoute } from "./batch-completion.ts";
-import { bulkRoutes } from "./bulk-routes.ts";
+import { batchSubmissionRoute } from "./batch-submission.ts";
+import { BulkOperations } from "./bulk/bulk-operations.ts";
+import { bulkRoutes } from "./bulk/bulk-routes.ts";
+import { BulkRunner } from "./bulk/bulk-runner.ts";
+import { Declarations } from "./declarations.ts";
 import { scheduleRoutes } from "./schedules/schedule-routes.ts";
 import { ScheduleStore } from "./schedules/schedule-store.ts";
 import { Scheduler } from "./schedules/scheduler.ts";
 import { rewriteSqsUrl, sqsRoutes } from "./sqs/routes.ts";
 import { Submitter } from "./submitter.ts";
 import { TypeCounts } from "./types/type-counts.ts";
+import { registerTypeGauges } from "./types/type-gauges.ts";
 import { TypePolicies } from "./types/type-policies.ts";
 import { typeRoutes } from "./types/type-routes.ts";
-import { RetentionPause } from "./retention-pause.ts";
+import { RetentionPause } from "./retention/pause.ts";
+import { Retention } from "./retention/retention.ts";
 import { taskSettings } from "./settings.ts";
+import { StoreSpace } from "./store-space.ts";
 import { Sweeper } from "./sweeper.ts";
 import { TaskReader } from "./task-reader.ts";
 import { TaskService } from "./task-service.ts";
@@ -43,16 +50,20 @@ export type TasksWorkload = Workload & TaskComponents;
 
 function createComponents(node: NodeContext) {
   const { store, now } = node;
-  const metrics = new TaskMetrics(node.metrics);
+  const settings = liveSettings(node.config, taskSettings);
+  const metrics = new TaskMetrics(node.metrics, settings);
   const onClaimable = (type?: string): void => {
     dispatcher.wake(type);
   };
+  const counts = new TypeCounts({ ...node, settings });
   const engine = new Engine({
     ...node,
+    counts,
     onClaimable,
     onCommit: (before, transition, at) => {
       metrics.observe(before, transition, at);
       sweeper.scheduleFor(transition.after);
+      if (transition.after.task.finishedAt !== null) retention.observe(transition.after.task);
     },
     onFenced: () => {
       metrics.conflict();
@@ -64,7 +75,13 @@ function createComponents(node: NodeContext) {
     dispatcher.timeOutAll();
     engine.release();
   });
-  const settings = liveSettings(node.config, taskSettings);
+  ownership.on("local", () => {
+    if (declarations.hasChanged && !node.isPassive()) sweeper.wake();
+  });
+  const onStart = (): void => {
+    bulkRunner.wake();
+  };
+  const bulk = new BulkOperations({ store, engine, now, onStart });
   const context: TaskContext = {
     ...node,
     settings,
@@ -73,17 +90,22 @@ function createComponents(node: NodeContext) {
     ownership,
     reader: new TaskReader(store),
     maintenance: new MaintenanceMode({ store, engine, now }),
-    policies: new TypePolicies({ store, engine, now, onClaimable }),
-    counts: new TypeCounts({ ...node, settings }),
+    policies: new TypePolicies({ store, engine, now, bulk, onClaimable }),
+    counts,
+    space: new StoreSpace(store),
+    bulk,
   };
   const trimmer = new LogTrimmer(context);
   const uptime = new UptimeTracker(context);
   const retentionPause = new RetentionPause(context);
-  const sweeper: Sweeper = new Sweeper({ ...context, trimmer, uptime, retentionPause });
+  const schedules = new ScheduleStore(context);
+  const declarations: Declarations = new Declarations({ ...context, schedules });
+  const retention: Retention = new Retention({ ...context, trimmer, retentionPause, declarations });
+  const sweeper: Sweeper = new Sweeper({ ...context, uptime, retention, declarations });
+  const bulkRunner: BulkRunner = new BulkRunner(context);
   const submitter = new Submitter(context);
   const service = new TaskService({ ...context, submitter });
   const dispatcher: ClaimDispatcher = new ClaimDispatcher({ ...context, service });
-  const schedules = new ScheduleStore(context);
   const scheduler = new Scheduler({ ...context, schedules, submitter });
   const operations = new OperationsLog(store);
   return {
@@ -91,7 +113,9 @@ function createComponents(node: NodeContext) {
     trimmer,
     uptime,
     retentionPause,
+    retention,
     sweeper,
+    bulkRunner,
     dispatcher,
     submitter,
     service,
@@ -104,8 +128,10 @@ function createComponents(node: NodeContext) {
 
 export function createTasksWorkload(node: NodeContext): TasksWorkload {
   const components = createComponents(node);
-  const { engine, ownership, forwarder, reader, dispatcher, sweeper, uptime, counts, scheduler } = components;
+  const { engine, ownership, forwarder, reader, dispatcher, sweeper, uptime, counts, scheduler, bulkRunner } =
+    components;
   registerGauges(node.metrics, components);
+  registerTypeGauges(node.metrics, components);
   return {
     ...components,
     name: "tasks",
@@ -118,10 +144,11 @@ export function createTasksWorkload(node: NodeContext): TasksWorkload {
       uptime.start();
       sweeper.start();
       scheduler.start();
+      bulkRunner.start();
       return Promise.resolve();
     },
     stop: async () => {
-      await Promise.all([scheduler.stop(), sweeper.stop(), uptime.stop(), ownership.stop(), dispatcher.stop()]);
+      await Promise.all([scheduler, sweeper, bulkRunner, uptime, ownership, dispatcher].map((each) => each.stop()));
       await counts.stop();
       await engine.drained();
     },
@@ -138,7 +165,8 @@ export function createTasksWorkload(node: NodeContext): TasksWorkload {
         taskRoutes(app, `${base}/tasks`, components);
         workerRoutes(app, `${base}/tasks`, components);
         batchCompletionRoute(app, `${base}/tasks`, components);
-        bulkRoutes(app, `${base}/tasks`, components);
+        batchSubmissionRoute(app, `${base}/tasks`, components);
+        bulkRoutes(app, base, components);
         typeRoutes(app, `${base}/task-types`, components);
         scheduleRoutes(app, `${base}/schedules`, components);
         operationRoutes(app, base, components);

@@ -1,26 +1,25 @@
 /** The metrics of the workload. */
 import { taskMetrics } from "@quorumkit/schema";
-import { type Metrics, oncePerScrape, type TypedCounter, type TypedHistogram } from "../../metrics/metrics.ts";
+import type { Metrics, TypedCounter, TypedHistogram } from "../../metrics/metrics.ts";
 import { StoreError } from "../../store/errors.ts";
-import { getPendingSeconds } from "./health.ts";
 import type { TaskComponents } from "./index.ts";
 import { keptRecords, readLedgers } from "./ledger.ts";
+import type { TaskSettings } from "./settings.ts";
 import { errorReasons, taskStatuses, type TaskState } from "./task.ts";
 import type { Transition } from "./transitions.ts";
-import type { StatusCounts } from "./types/type-counts.ts";
-
-/** How long a scrape waits for the counts by type. */
-const scrapeWaitMilliseconds = 5_000;
 
 /** Clients choose the types, so their number must be bounded here. */
-const maxTypeLabels = 100;
+export const maxTypeLabels = 100;
 
 /** Not a valid type. */
-const otherTypes = "(other)";
+export const otherTypes = "(other)";
 
 export class TaskMetrics {
+  readonly #settings: () => TaskSettings;
   readonly #labelledTypes = new Set<string>();
   readonly #transitions: TypedCounter<"type" | "action">;
+  readonly #typeRejected: TypedCounter<"type">;
+  readonly #typeFailed: TypedCounter<"type">;
   readonly #missedSlots: TypedCounter<never>;
   readonly #counters: Partial<Record<Transition["action"], TypedCounter<never>>>;
   readonly #rejected: TypedCounter<"reason">;
@@ -29,7 +28,8 @@ export class TaskMetrics {
   readonly #queueSeconds: TypedHistogram<never>;
   readonly #runSeconds: TypedHistogram<"outcome">;
 
-  constructor(metrics: Metrics) {
+  constructor(metrics: Metrics, settings: () => TaskSettings) {
+    this.#settings = settings;
     this.#counters = {
       submit: metrics.counter(taskMetrics.submitted),
       claim: metrics.counter(taskMetrics.claimed),
@@ -40,6 +40,8 @@ export class TaskMetrics {
       retry: metrics.counter(taskMetrics.retried),
     };
     this.#transitions = metrics.counter(taskMetrics.transitions);
+    this.#typeRejected = metrics.counter(taskMetrics.typeRejected);
+    this.#typeFailed = metrics.counter(taskMetrics.typeFailed);
     this.#missedSlots = metrics.counter(taskMetrics.missedSlots);
     this.#rejected = metrics.counter(taskMetrics.rejected);
     this.#failed = metrics.counter(taskMetrics.failed);
@@ -55,17 +57,22 @@ export class TaskMetrics {
   /** Counts a transition that this node has committed. */
   observe(before: TaskState | null, { action, after }: Transition, now: number): void {
     this.#counters[action]?.inc();
-    this.#transitions.inc({ type: this.#getTypeLabel((before ?? after).task.type), action });
-    if (action === "dead-letter") this.#failed.inc({ reason: action });
-    else if (after.task.status === "failed") this.#failed.inc({ reason: after.task.error?.reason ?? "error" });
+    const type = this.#getTypeLabel((before ?? after).task.type);
+    this.#transitions.inc({ type, action });
+    const isDeadLetter = after.task.deadLetter !== undefined && after.task.type !== before?.task.type;
+    if (isDeadLetter || after.task.status === "failed") {
+      this.#failed.inc({ reason: isDeadLetter ? "dead-letter" : (after.task.error?.reason ?? "error") });
+      this.#typeFailed.inc({ type });
+    }
     if (action === "claim") this.#queueSeconds.observe(Math.max(0, now - after.task.queuedAt) / 1000);
     if (before !== null && before.claim !== null && after.claim === null) {
       this.#runSeconds.observe({ outcome: action }, Math.max(0, now - before.claim.claimedAt) / 1000);
     }
   }
 
-  reject(reason: "maintenance" | "queue-full"): void {
+  reject(reason: "maintenance" | "queue-full", type?: string): void {
     this.#rejected.inc({ reason });
+    if (type !== undefined) this.#typeRejected.inc({ type: this.#getTypeLabel(type) });
   }
 
   conflict(): void {
@@ -77,15 +84,18 @@ export class TaskMetrics {
   }
 
   #getTypeLabel(type: string): string {
-    if (this.#labelledTypes.size < maxTypeLabels) this.#labelledTypes.add(type);
-    return this.#labelledTypes.has(type) ? type : otherTypes;
+    if (this.#labelledTypes.has(type)) return type;
+    // Many short-lived types must not take the labels of the declared ones.
+    if (this.#labelledTypes.size >= maxTypeLabels && !this.#settings().declaredTypes.has(type)) return otherTypes;
+    this.#labelledTypes.add(type);
+    for (const counter of [this.#typeRejected, this.#typeFailed]) counter.inc({ type }, 0);
+    return type;
   }
 }
 
 /** Registers the gauges. While the store is down, they keep their last values and the other metrics are still served. */
 export function registerGauges(metrics: Metrics, deps: TaskComponents): void {
   const { store, maintenance, dispatcher, settings } = deps;
-  registerTypeGauges(metrics, deps);
   metrics.gauge(taskMetrics.tasks, (gauge) =>
     ignoreStoreErrors(async () => {
       const { counts } = (await readLedgers(store)).sum;
@@ -110,52 +120,7 @@ export function registerGauges(metrics: Metrics, deps: TaskComponents): void {
   });
 }
 
-function registerTypeGauges(metrics: Metrics, deps: TaskComponents): void {
-  // All nodes label the same types, so that queries can take the maximum over the nodes.
-  const readTypes = oncePerScrape(async () => {
-    const unfinished = ({ pending, running, scheduled }: StatusCounts): number => pending + running + scheduled;
-    return [...(await deps.counts.current(undefined, scrapeWaitMilliseconds))].sort(
-      ([a, left], [b, right]) => unfinished(right) - unfinished(left) || (a < b ? -1 : 1),
-    );
-  });
-  const collect = (read: (types: [string, StatusCounts][]) => void | Promise<void>): Promise<void> =>
-    ignoreStoreErrors(async () => {
-      // A scrape must not wait for the scan after a start.
-      if (deps.counts.isComplete) await read(await readTypes());
-    });
-  metrics.gauge(taskMetrics.byType, (gauge) =>
-    collect((types) => {
-      gauge.reset();
-      const rest = types.slice(maxTypeLabels);
-      for (const status of taskStatuses) {
-        for (const [type, counts] of types.slice(0, maxTypeLabels)) gauge.set({ type, status }, counts[status]);
-        if (rest.length > 0)
-          gauge.set(
-            { type: otherTypes, status },
-            rest.reduce((sum, [, counts]) => sum + counts[status], 0),
-          );
-      }
-    }),
-  );
-  metrics.gauge(taskMetrics.oldestPending, (gauge) =>
-    collect(async (types) => {
-      const labelled = types.slice(0, maxTypeLabels);
-      const ages = await Promise.all(
-        labelled.map(async ([type, { pending }]) => (pending === 0 ? 0 : getPendingSeconds(deps, type))),
-      );
-      gauge.reset();
-      for (const [index, [type]] of labelled.entries()) gauge.set({ type }, ages[index] ?? 0);
-    }),
-  );
-  metrics.gauge(taskMetrics.held, (gauge) =>
-    collect(async (types) => {
-      const held = await deps.policies.held();
-      gauge.set(types.reduce((sum, [type, { pending }]) => sum + (held.has(type) ? pending : 0), 0));
-    }),
-  );
-}
-
-async function ignoreStoreErrors(read: () => Promise<void>): Promise<void> {
+export async function ignoreStoreErrors(read: () => Promise<void>): Promise<void> {
   try {
     await read();
   } catch (error) {

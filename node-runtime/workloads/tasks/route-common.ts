@@ -1,4 +1,5 @@
 /** Schemas and helpers shared by the workload's routes. */
+import { typeNameMessage, typeNamePattern } from "@quorumkit/schema/internal/workloads/tasks/declarations.ts";
 import type { FastifyRequest } from "fastify";
 import * as z from "zod";
 import type { JsonText } from "../../common/json-text.ts";
@@ -25,10 +26,7 @@ export function toMilliseconds(seconds: number | undefined): number | undefined 
 
 export const typeName = z
   .string()
-  .regex(
-    /^[A-Za-z0-9_-][A-Za-z0-9._:-]{0,79}$/,
-    "must be 1 to 80 letters, digits, dots, colons, hyphens and underscores, and not start with a dot or a colon",
-  )
+  .regex(typeNamePattern, typeNameMessage)
   .describe("The kind of work, for example `build`. Workers can claim tasks by type");
 
 export const taskParams = z.object({
@@ -73,7 +71,10 @@ export const listedTask = z.object({
   priority: z.int(),
   labels: z.record(z.string(), z.string()),
   idempotency_key: z.string().nullable(),
-  dead_letter_source: z.string().nullable().describe("The type from which a redrive policy has moved the task"),
+  unique_key: z.string().nullable(),
+  order_key: z.string().nullable(),
+  waits_for: z.string().nullable().describe("The ID of the previous unfinished task with the same `order_key`"),
+  dead_letter_source: z.string().nullable().describe("The type from which the task has moved to a dead-letter queue"),
   submitted_at: time,
   deadline: time.nullable(),
   timeout_seconds: z.number().nullable(),

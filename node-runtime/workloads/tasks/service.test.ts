@@ -22,7 +22,10 @@ describe("submitting", () => {
 
   it("rejects tasks beyond the queue limit, even from many concurrent callers", async (test) => {
     const store = await openTestStore(test);
-    const { tasks, metrics } = createNode(store, { tasks: { max_queued: 10 } });
+    const { tasks, metrics } = createNode(store, {
+      tasks: { max_queued: 10, types: [{ name: "build", max_queued: 20 }] },
+    });
+    await tasks.sweeper.sweep();
     await tasks.start();
     test.after(() => tasks.stop());
     const results = await Promise.allSettled(

@@ -6,7 +6,7 @@ const maxWaitMilliseconds = 30_000;
 
 /** The `tasks` options of a config file. Durations are in milliseconds and sizes in bytes. */
 export type TaskSettings = Readonly<ReturnType<typeof taskSettings>>;
-export type RetrySettings = TaskSettings["retry"];
+export type RetrySettings = Omit<TaskSettings["retry"], "maxAttempts">;
 
 export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network">) {
   const { tasks } = config;
@@ -22,6 +22,7 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maxResultBytes: parseSize(tasks.maxResultSize),
     maintenanceRetryAfter: parseDuration(tasks.maintenanceRetryAfter),
     requestTimeout,
+    declaredTypes: new Set(tasks.types?.map(({ name }) => name)),
     maxWait: Math.min(maxWaitMilliseconds, requestTimeout / 2),
     /** Maximum concurrent waiting claims. Each holds a connection, and submitters need connections too. */
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
@@ -30,6 +31,7 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
       ...retention,
       finishedTasks: parseDuration(retention.finishedTasks),
       failedTasks: parseDuration(retention.failedTasks ?? retention.finishedTasks),
+      maxBytes: retention.maxSize === undefined ? Infinity : parseSize(retention.maxSize),
       maxFailedTasks: retention.maxFailedTasks ?? retention.maxFinishedTasks,
     },
   };

@@ -1,17 +1,35 @@
-/** The task engine under seeded faults. To reproduce a failure, call `simulate` with the seed in its message. */
+/** The task engine under seeded faults. To reproduce a failure, make the call in its message. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import fc from "fast-check";
 import { StoreUnavailableError } from "../../store/errors.ts";
 import { forwardingStore } from "../../store/forwarding-store.ts";
 import type { Entry, Store } from "../../store/store.ts";
-import { claimPrefix, gatePrefix, ledgerPrefix, ownerKey, policyPrefix, schedulePrefix, taskPrefix } from "./layout.ts";
+import {
+  claimPrefix,
+  gatePrefix,
+  ledgerPrefix,
+  ownerKey,
+  policyPrefix,
+  queuePrefix,
+  schedulePrefix,
+  taskPrefix,
+} from "./layout.ts";
+import { simulateNeighbors } from "./testing/simulation/neighbors.ts";
 import { simulate } from "./testing/simulation/simulate.ts";
 
 it("tasks survive crashes, elections and uncertain commits, and every response is true", async () => {
   await fc.assert(
     fc.asyncProperty(fc.noBias(fc.noShrink(fc.nat())), async (seed) => {
       await simulate(seed);
+    }),
+  );
+});
+
+it("a type that floods the queue changes nothing for a quiet one, and its bulk operations finish", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.noBias(fc.noShrink(fc.nat())), async (seed) => {
+      await simulateNeighbors(seed);
     }),
   );
 });
@@ -64,7 +82,15 @@ const withoutBarrier = (store: Store) =>
       ),
   });
 
-const plantedFaults: [name: string, wrapStore: (store: Store) => Store, violation: RegExp][] = [
+const plantedFaults: [name: string, wrapStore: (store: Store) => Store, violation: RegExp, run?: typeof simulate][] = [
+  ["a group whose last task is forgotten", remembering("tasks/order/"), /has overtaken/],
+  ["a unique key that is forgotten", remembering("tasks/unique/"), /have one key/],
+  [
+    "a bulk operation that does not see all tasks",
+    hiding(`${queuePrefix}flood/9`),
+    /has missed task/,
+    simulateNeighbors,
+  ],
   ["a missing fence", withoutFence, /two valid claims/],
   ["a response without a barrier", withoutBarrier, /false response/],
   ["a rate window that a new owner forgets", hiding(gatePrefix), /rate limit is exceeded/],
@@ -95,11 +121,11 @@ const plantedFaults: [name: string, wrapStore: (store: Store) => Store, violatio
   ],
 ];
 
-for (const [name, wrapStore, violation] of plantedFaults) {
+for (const [name, wrapStore, violation, run = simulate] of plantedFaults) {
   it(`the simulator catches ${name}`, async () => {
     const errors: string[] = [];
     for (let seed = 1; seed <= 100 && !errors.some((error) => violation.test(error)); seed += 1)
-      await simulate(seed, wrapStore).catch((error: unknown) => errors.push(String(error)));
+      await run(seed, wrapStore).catch((error: unknown) => errors.push(String(error)));
     assert.match(errors.join("\n"), violation);
   });
 }

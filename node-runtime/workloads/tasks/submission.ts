@@ -6,6 +6,21 @@ import { ApiProblem } from "../../http/problem.ts";
 import { delaySeconds, json, time, toMilliseconds, typeName } from "./route-common.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { Submission } from "./transitions.ts";
+import type { TypePolicy } from "./types/type-policy.ts";
+
+/** A submission before the owner has applied the settings of its type. */
+export interface Draft {
+  readonly submission: Submission;
+  /**
+   * Returns the fields that depend on the settings.
+   * @throws ApiProblem
+   */
+  readonly applyPolicy: (policy: TypePolicy, now: number) => Partial<Submission>;
+  /** A submission with the same ID within five minutes is a duplicate. */
+  readonly deduplicationId?: string | undefined;
+}
+
+const key = z.string().min(1).max(255).optional();
 
 export const submissionBody = z.strictObject({
   type: typeName,
@@ -30,29 +45,26 @@ export const submissionBody = z.strictObject({
     .nullable()
     .optional()
     .describe("The time limit for one attempt"),
-  max_attempts: z.int().min(1).optional().describe("At most tasks.retry.max_attempts, which is the default"),
-  idempotency_key: z
-    .string()
+  max_attempts: z
+    .int()
     .min(1)
-    .max(255)
     .optional()
-    .describe("A repeated submission with the same type and key returns the same task, as long as it is retained"),
+    .describe("At most the type's max_attempts, or else tasks.retry.max_attempts, which is the default"),
+  idempotency_key: key.describe(
+    "A repeated submission with the same type and key returns the same task, as long as it is retained",
+  ),
+  unique_key: key.describe("While a task with the same type and key is unfinished, the submission returns that task"),
+  order_key: key.describe("Tasks with the same type and key run one at a time, in the order of their submission"),
 });
 
 export type SubmissionBody = z.output<typeof submissionBody>;
 
 /** @throws ApiProblem `invalid-request`, `body-too-large` */
-export function parseSubmission(body: SubmissionBody, settings: TaskSettings, now: number): Submission {
+export function parseSubmission(body: SubmissionBody, settings: TaskSettings, now: number): Draft {
   const { lowest, highest } = settings.priorities;
   const priority = body.priority ?? Math.min(Math.max(settings.priorities.default, lowest), highest);
   if (priority < lowest || priority > highest) {
     throw invalid(`priority must be between ${lowest} and ${highest}, got ${priority}`);
-  }
-  const maxAttempts = body.max_attempts ?? settings.retry.maxAttempts;
-  if (maxAttempts > settings.retry.maxAttempts) {
-    throw invalid(
-      `max_attempts must be at most ${settings.retry.maxAttempts} (tasks.retry.max_attempts), got ${maxAttempts}`,
-    );
   }
   if (body.not_before !== undefined && body.delay_seconds !== undefined) {
     throw invalid("set either delay_seconds or not_before, but not both");
@@ -61,7 +73,7 @@ export function parseSubmission(body: SubmissionBody, settings: TaskSettings, no
     body.not_before === undefined ? now + (toMilliseconds(body.delay_seconds) ?? 0) : Date.parse(body.not_before);
   const start = Math.max(requested, now);
   const defaultDeadline = settings.defaultDeadline === null ? null : start + settings.defaultDeadline;
-  return {
+  const submission: Submission = {
     type: body.type,
     payload: fitToLimit("payload", body.payload ?? jsonNull, settings.maxPayloadBytes),
     priority,
@@ -69,9 +81,23 @@ export function parseSubmission(body: SubmissionBody, settings: TaskSettings, no
     notBefore: start > now ? start : null,
     deadline: body.deadline === undefined ? defaultDeadline : parseDeadline(body.deadline, start),
     timeout: toMilliseconds(body.timeout_seconds ?? undefined) ?? null,
-    maxAttempts,
+    maxAttempts: settings.retry.maxAttempts,
     idempotency: body.idempotency_key === undefined ? null : { key: body.idempotency_key, digest: computeDigest(body) },
+    uniqueKey: body.unique_key,
+    orderKey: body.order_key,
   };
+  return { submission, applyPolicy: (policy) => ({ maxAttempts: getMaxAttempts(body, policy, settings) }) };
+}
+
+function getMaxAttempts(
+  { type, max_attempts: wanted }: SubmissionBody,
+  policy: TypePolicy,
+  settings: TaskSettings,
+): number {
+  const maximum = policy.maxAttempts ?? settings.retry.maxAttempts;
+  if (wanted === undefined || wanted <= maximum) return wanted ?? maximum;
+  const option = policy.maxAttempts === undefined ? "tasks.retry.max_attempts" : "max_attempts of the type";
+  throw invalid(`max_attempts must be at most ${maximum} (${option}), got ${wanted} for type ${type}`);
 }
 
 /**

@@ -1,28 +1,24 @@
-/** Creates tasks, unless their idempotency keys are known or the queue is full or in maintenance. */
+/** Creates tasks, unless they are duplicates or the queue is full or in maintenance. */
 import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem } from "../../http/problem.ts";
+import { assertCapacity } from "./admission.ts";
+import { getSubmissionTime } from "./bulk/bulk-operation.ts";
 import type { TaskContext } from "./context.ts";
+import { Duplicates } from "./duplicates.ts";
 import type { QueueState } from "./engine/queue-state.ts";
 import { detach } from "./engine/task-cache.ts";
-import { idempotencyKey } from "./layout.ts";
 import { maintenanceProblem } from "./maintenance.ts";
-import { taskProblem } from "./problems.ts";
+import type { Draft } from "./submission.ts";
 import { encodeTask } from "./task-codec.ts";
 import { withoutContents } from "./task-reader.ts";
 import { createIdGenerator, type TaskState } from "./task.ts";
-import { submit, type Submission } from "./transitions.ts";
+import { submit, type Submission, type Transition } from "./transitions.ts";
 
 export interface Submitted {
   readonly state: TaskState;
-  /** False if the idempotency key was known. */
+  /** False if it is a duplicate of this earlier task. */
   readonly created: boolean;
 }
-
-/** The tasks that have the names of a request's idempotency keys, as of the start of the round. */
-type NamedTasks = Map<string, TaskState>;
-
-/** Earlier tasks are read with their payloads and results. */
-const namesPerStep = 64;
 
 /** Bytes by which a stored task must be able to grow: its claim's outcome and a short error. */
 export const reservedBytes = 4 * 1024;
@@ -37,12 +33,12 @@ export class Submitter {
   }
 
   /**
-   * Queues a new task, or returns the existing task with the same type and idempotency key.
-   * @throws ApiProblem `body-too-large`, `queue-full`, `maintenance`; `conflict` if the idempotency key was used for a
-   * different submission
+   * Queues a new task, or returns the one that it duplicates.
+   * @throws ApiProblem `invalid-request`, `body-too-large`, `queue-full`, `maintenance`; `conflict` if the idempotency key
+   * was used for a different submission
    */
-  async submit(submission: Submission, actor: string): Promise<Submitted> {
-    const [submitted] = await this.#submit([submission], actor, [], (earlier) => earlier);
+  async submit(draft: Draft, actor: string): Promise<Submitted> {
+    const [submitted] = await this.#submit([draft], actor, [], (earlier) => earlier);
     return submitted as Submitted;
   }
 
@@ -50,10 +46,10 @@ export class Submitter {
    * Checks all submissions before it writes any. They may need several transactions, so an outage can interrupt them.
    * @throws ApiProblem as {@link submit} does; if some tasks were queued, `task_ids` has their IDs and null for the others
    */
-  async submitAll(submissions: readonly Submission[], actor: string): Promise<Submitted[]> {
+  async submitAll(drafts: readonly Draft[], actor: string): Promise<Submitted[]> {
     const ids: (string | null)[] = [];
     try {
-      return await this.#submit(submissions, actor, ids, withoutContents);
+      return await this.#submit(drafts, actor, ids, withoutContents);
     } catch (error) {
       const problem = toProblem(error);
       if (problem.members["outcome"] !== "unknown" && ids.every((id) => id === null)) throw error;
@@ -62,20 +58,22 @@ export class Submitter {
     }
   }
 
-  /** @throws ApiProblem `queue-full` */
-  assertCapacity({ counts }: QueueState, tasks: number): void {
+  /** Returns the transition that creates a task, with the settings of its type. */
+  prepare(queue: QueueState, { submission, applyPolicy }: Draft, id = this.#nextId()): Transition {
+    const now = this.#deps.now();
+    const fields = applyPolicy(queue.limits.getPolicy(submission.type), now);
+    const completed = { ...submission, ...fields, payload: detach(submission.payload) };
+    return submit(id, completed, now, getSubmissionTime(queue, now));
+  }
+
+  /** @throws ApiProblem `queue-full`, `maintenance` */
+  admit(queue: QueueState, transitions: readonly Transition[]): void {
     const { settings, metrics } = this.#deps;
-    const { maxQueued } = settings();
-    const queued = counts.pending + counts.scheduled;
-    if (queued + tasks <= maxQueued) return;
-    metrics.reject("queue-full");
-    const detail =
-      queued >= maxQueued
-        ? `${maxQueued} tasks are already waiting`
-        : `${queued} tasks are waiting, and ${tasks} more would exceed the limit of ${maxQueued}`;
-    throw taskProblem("queue-full", `${detail} (tasks.max_queued); try again later`, {
-      headers: { "retry-after": "1" },
-    });
+    const tasks = transitions.map(({ after }) => after.task);
+    assertCapacity(this.#deps, queue, tasks);
+    if (queue.maintenance === null || tasks.length === 0) return;
+    metrics.reject("maintenance");
+    throw maintenanceProblem("new tasks", queue.maintenance, settings().maintenanceRetryAfter);
   }
 
   /** A task that cannot grow could never be claimed, and would fail the transactions of other tasks. */
@@ -93,93 +91,29 @@ export class Submitter {
    * @param trim reduces an earlier task to what the caller needs
    */
   async #submit(
-    submissions: readonly Submission[],
+    drafts: readonly Draft[],
     actor: string,
     ids: (string | null)[],
     trim: (earlier: TaskState) => TaskState,
   ): Promise<Submitted[]> {
-    const { engine, now } = this.#deps;
-    for (const submission of submissions) this.#assertSize(submission);
-    ids.push(...submissions.map(() => null));
+    const { engine, reader, now } = this.#deps;
+    for (const { submission } of drafts) this.#assertSize(submission);
+    ids.push(...drafts.map(() => null));
     return engine.runCommand(async (queue) => {
-      const named = await this.#readNamedTasks(submissions.flatMap(listNames), trim);
+      const duplicates = new Duplicates(queue, now());
+      await duplicates.load(drafts, async (id) => reader.find(id).then((earlier) => earlier && trim(earlier)));
       return () => {
-        const taken = new Set<string>();
-        const resolved = submissions.map((submission) => resolveSubmission(submission, queue, named, taken));
-        this.#admit(queue, resolved.filter((each) => !("task" in each)).length);
-        return resolved.map((each, index): Submitted => {
-          if ("task" in each) return { state: each, created: false };
-          const transition = submit(this.#nextId(), { ...each, payload: detach(each.payload) }, now());
-          const onCommit = (): void => void (ids[index] = transition.after.task.id);
-          return { state: queue.write(null, transition, actor, { onCommit }), created: true };
+        const prepared = new Map(duplicates.selectNew(drafts).map((draft) => [draft, this.prepare(queue, draft)]));
+        this.admit(queue, [...prepared.values()]);
+        return drafts.map((draft, index): Submitted => {
+          const transition = prepared.get(draft);
+          if (transition === undefined) return { state: duplicates.getEarlier(draft), created: false };
+          const { task, operations } = duplicates.register(draft, transition.after.task);
+          const onCommit = (): void => void (ids[index] = task.id);
+          const named = { ...transition, after: { task, claim: null } };
+          return { state: queue.write(null, named, actor, { operations, onCommit }), created: true };
         });
       };
     });
   }
-
-  async #readNamedTasks(names: readonly string[], trim: (earlier: TaskState) => TaskState): Promise<NamedTasks> {
-    const { store, reader } = this.#deps;
-    const named: NamedTasks = new Map();
-    const read = async (name: string): Promise<void> => {
-      const entry = await store.get(idempotencyKey(name));
-      const earlier = entry && (await reader.find(entry.value));
-      if (earlier !== null) named.set(name, trim(earlier));
-    };
-    for (let first = 0; first < names.length; first += namesPerStep)
-      await Promise.all(names.slice(first, first + namesPerStep).map(read));
-    return named;
-  }
-
-  #admit(queue: QueueState, tasks: number): void {
-    const { settings, metrics } = this.#deps;
-    if (tasks === 0) return;
-    this.assertCapacity(queue, tasks);
-    if (queue.maintenance === null) return;
-    metrics.reject("maintenance");
-    throw maintenanceProblem("new tasks", queue.maintenance, settings().maintenanceRetryAfter);
-  }
-}
-
-/**
- * Idempotency keys are scoped by type. A task uses the unscoped name if it is free, because the tasks of earlier releases are
- * only there. The scoped name is longer than any key that a client can send.
- */
-function listNames({ type, idempotency }: Submission): [] | [unscoped: string, scoped: string] {
-  return idempotency === null ? [] : [idempotency.key, JSON.stringify([type, idempotency.key]).padEnd(256)];
-}
-
-/**
- * Returns the earlier task with the submission's idempotency key, or else the submission with the name that it will use.
- * @param taken the unscoped names that the request's other submissions will use
- * @throws ApiProblem `conflict`
- */
-function resolveSubmission(
-  submission: Submission,
-  queue: QueueState,
-  named: NamedTasks,
-  taken: Set<string>,
-): TaskState | Submission {
-  const { type, idempotency } = submission;
-  const [key, scoped] = listNames(submission);
-  if (idempotency === null || key === undefined || scoped === undefined) return submission;
-  const find = (name: string): TaskState | null => {
-    const id = queue.getWritten(idempotencyKey(name));
-    return id === undefined ? (named.get(name) ?? null) : id === null ? null : queue.find(id);
-  };
-  const shared = find(key);
-  const earlier = find(scoped) ?? (type === (shared?.task.idempotency?.type ?? shared?.task.type) ? shared : null);
-  const { digest } = idempotency;
-  if (earlier === null) {
-    const isFree = shared === null && !taken.has(key);
-    taken.add(key);
-    return { ...submission, idempotency: isFree ? { key, digest, type } : { key: scoped, clientKey: key, digest } };
-  }
-  if (earlier.task.idempotency?.digest === digest) return earlier;
-  throw new ApiProblem(
-    "conflict",
-    `idempotency_key ${JSON.stringify(key)} was used for a different submission; use a new key`,
-    {
-      members: { task_id: earlier.task.id },
-    },
-  );
 }

@@ -5,35 +5,23 @@
 import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { logFirstFailure, Loop } from "../../common/loop.ts";
 import type { Entry } from "../../store/store.ts";
+import { catchUp } from "./bulk/bulk-actions.ts";
 import type { TaskContext } from "./context.ts";
+import type { Declarations } from "./declarations.ts";
 import type { QueueState } from "./engine/queue-state.ts";
-import {
-  dueEnd,
-  type DueKind,
-  dueKinds,
-  duePrefix,
-  getTaskIdFromKey,
-  listFinishedKeys,
-  parseDueKeyTime,
-} from "./layout.ts";
-import { type Ledger, readLedgers } from "./ledger.ts";
-import { excessRecords, type LogTrimmer } from "./operations-log.ts";
-import type { RetentionPause } from "./retention-pause.ts";
-import type { TaskSettings } from "./settings.ts";
-import { type FinalStatus, isFinal, type TaskState } from "./task.ts";
+import { dueEnd, duePrefix, getTaskIdFromKey, parseDueKeyTime, sweptKinds } from "./layout.ts";
+import type { Retention } from "./retention/retention.ts";
+import { isFinal, type TaskState } from "./task.ts";
 import { due, expire, extendClaim, passDeadline } from "./transitions.ts";
 import type { UptimeTracker } from "./uptime.ts";
 
 /** Tasks of one kind that a step reads with their payloads. */
 const tasksPerStep = 64;
 
-/** Finished tasks of one kind that a step removes without reading them. */
-const removalsPerStep = 512;
-
 const actor = "coordinator";
 
 interface DueEntry {
-  readonly kind: DueKind;
+  readonly kind: (typeof sweptKinds)[number];
   readonly entry: Entry;
 }
 
@@ -41,9 +29,9 @@ interface DueEntry {
 const minIntervalMilliseconds = 20;
 
 interface SweeperDeps extends TaskContext {
-  trimmer: LogTrimmer;
+  declarations: Declarations;
   uptime: UptimeTracker;
-  retentionPause: RetentionPause;
+  retention: Retention;
 }
 
 export class Sweeper {
@@ -53,6 +41,8 @@ export class Sweeper {
   #wakeAt = Number.POSITIVE_INFINITY;
   /** When the next sweep starts, by the monotonic clock. */
   #sweepAt = 0;
+  /** When retention last ran, by the monotonic clock. */
+  #retainedAt = -Infinity;
   #stopped = false;
   #lastSweep: number | null = null;
   #lastError: string | null = null;
@@ -90,27 +80,31 @@ export class Sweeper {
     for (const time of times) if (time !== null && time !== undefined && time < this.#wakeAt) this.#sleepUntil(time);
   }
 
-  /** Processes everything that is due now. */
-  async sweep(): Promise<void> {
-    const { trimmer, settings } = this.#deps;
-    await this.#repeat(() => this.#processDue());
-    for (const group of getRetentionGroups(settings())) await this.#repeatUnlessPaused(() => this.#removeExcess(group));
-    await this.#repeatUnlessPaused(() => trimmer.trim(settings().retention.maxOperations));
+  /** Starts a sweep soon. */
+  wake(): void {
+    this.#sleepUntil(0);
+  }
+
+  /**
+   * Processes everything that is due now. Retention takes turns with the rest, so that it delays no task.
+   * @returns when the next item is due
+   */
+  async sweep(withRetention = true): Promise<number> {
+    const { declarations, retention, now } = this.#deps;
+    let next = Infinity;
+    if (this.#isActive) await declarations.apply();
+    for (let isRetaining = withRetention, hasMore = true; hasMore && this.#isActive;) {
+      next = await this.#nextDue();
+      const hasProcessed = next <= now() && (await this.#processDue());
+      isRetaining &&= await retention.step();
+      hasMore = hasProcessed || isRetaining;
+    }
+    return next;
   }
 
   get #isActive(): boolean {
     const { isPassive, ownership } = this.#deps;
     return !this.#stopped && !isPassive() && ownership.remote === undefined;
-  }
-
-  /** @param step returns whether it has more work that it can do */
-  async #repeat(step: () => Promise<boolean>): Promise<void> {
-    while (this.#isActive && (await step()));
-  }
-
-  /** Checks before every step, because a step may free enough space for the pause to apply again. */
-  #repeatUnlessPaused(step: () => Promise<boolean>): Promise<void> {
-    return this.#repeat(async () => !(await this.#deps.retentionPause.isActive()) && step());
   }
 
   #sleepUntil(time: number): void {
@@ -122,12 +116,15 @@ export class Sweeper {
   }
 
   async #tick(): Promise<void> {
-    const { now, settings, log } = this.#deps;
+    const { now, settings, counts, log } = this.#deps;
     this.#wakeAt = Number.POSITIVE_INFINITY;
     const startedAt = now();
     let next = startedAt + settings().sweepInterval;
+    // Retention removes more at once if it does not run for every delayed task. It needs the counts by type.
+    const withRetention = counts.isComplete && performance.now() - this.#retainedAt >= settings().sweepInterval / 2;
+    if (withRetention) this.#retainedAt = performance.now();
     try {
-      const due = this.#isActive ? await this.#sweepIfNeeded() : Infinity;
+      const due = await this.sweep(withRetention);
       this.#lastError = null;
       // An item that is still due after the sweep cannot be processed now.
       if (due > startedAt) next = Math.min(next, due);
@@ -140,21 +137,6 @@ export class Sweeper {
   }
 
   /**
-   * Checks first, because there is usually nothing to do and concurrent reads share one quorum round trip.
-   * @returns when the next item is due
-   */
-  async #sweepIfNeeded(): Promise<number> {
-    const { store, settings, now } = this.#deps;
-    const [due, { sum: ledger }] = await Promise.all([this.#nextDue(), readLedgers(store)]);
-    const exceedsLimits =
-      getRetentionGroups(settings()).some((group) => countExcessTasks(ledger, group) > 0) ||
-      excessRecords(ledger, settings().retention.maxOperations) > 0;
-    if (due > now() && !exceedsLimits) return due;
-    await this.sweep();
-    return this.#nextDue();
-  }
-
-  /**
    * Processes one batch of due items.
    * @returns whether any was processed
    */
@@ -163,18 +145,15 @@ export class Sweeper {
     return engine.runCommand(async (queue) => {
       const at = now();
       const pages = await Promise.all(
-        (await this.#getDueKinds()).map(async (kind) => {
-          const end = dueEnd(kind, at - this.#getDueDelay(kind));
-          const limit = isFinal(kind) ? removalsPerStep : tasksPerStep;
-          const { entries } = await store.range({ start: duePrefix(kind), end, limit });
-          return loadDueTasks(
-            queue,
-            entries.map((entry) => ({ kind, entry })),
-          );
+        sweptKinds.map(async (kind) => {
+          const { entries } = await store.range({ start: duePrefix(kind), end: dueEnd(kind, at), limit: tasksPerStep });
+          if (kind !== "deduplication")
+            await Promise.all(entries.map(({ key }) => queue.reads.loadTask(getTaskIdFromKey(key))));
+          return entries.map((entry) => ({ kind, entry }));
         }),
       );
       const ids = queue.limits.listExpired(at, tasksPerStep);
-      await Promise.all(ids.map((id) => queue.loadTask(id)));
+      await Promise.all(ids.map((id) => queue.reads.loadTask(id)));
       return () => {
         const staged = queue.changes.length;
         for (const id of ids) this.#expireClaim(queue, id);
@@ -185,12 +164,11 @@ export class Sweeper {
   }
 
   async #nextDue(): Promise<number> {
-    const kinds = await this.#getDueKinds();
     const times = await Promise.all(
-      kinds.map(async (kind) => {
+      sweptKinds.map(async (kind) => {
         const { entries } = await this.#deps.store.range({ prefix: duePrefix(kind), limit: 1, keysOnly: true });
         const key = entries[0]?.key;
-        return key === undefined ? Number.POSITIVE_INFINITY : parseDueKeyTime(kind, key) + this.#getDueDelay(kind);
+        return key === undefined ? Number.POSITIVE_INFINITY : parseDueKeyTime(kind, key);
       }),
     );
     return Math.min(...times, await this.#nextExpiry());
@@ -204,27 +182,12 @@ export class Sweeper {
     });
   }
 
-  /** Finished tasks are not due while retention is paused. */
-  async #getDueKinds(): Promise<readonly DueKind[]> {
-    return (await this.#deps.retentionPause.isActive()) ? dueKinds.filter((kind) => !isFinal(kind)) : dueKinds;
-  }
-
-  /** Returns how long after the time in its key an item is due. */
-  #getDueDelay(kind: DueKind): number {
-    const { failedTasks, finishedTasks } = this.#deps.settings().retention;
-    return kind === "failed" ? failedTasks : isFinal(kind) ? finishedTasks : 0;
-  }
-
-  #processEntry(queue: QueueState, { kind, entry }: DueEntry): void {
-    if (isFinal(kind)) {
-      queue.removeFinished(entry, kind, actor);
-      return;
-    }
-    const stored = queue.find(getTaskIdFromKey(entry.key));
-    if (kind === "expiry") {
-      // Only format 2 has these keys. Converting a task removes its key, and earlier releases could leave one behind.
-      if (stored?.claim && stored.outdated?.indexKeys.includes(entry.key)) queue.writeClaim(stored, stored.claim);
-      else queue.stage({ operations: [{ operation: "delete", key: entry.key }] });
+  #processEntry(queue: QueueState, { kind, entry: { key } }: DueEntry): void {
+    const stored = kind === "deduplication" ? null : catchUp(this.#deps, queue, getTaskIdFromKey(key));
+    if (kind === "deduplication" || kind === "expiry") {
+      // Only format 2 has expiry keys. Converting a task removes its key, and earlier releases could leave one behind.
+      if (stored?.claim && stored.outdated?.indexKeys.includes(key)) queue.writeClaim(stored, stored.claim);
+      else queue.stage({ operations: [{ operation: "delete", key }] });
       return;
     }
     const now = this.#deps.now();
@@ -235,7 +198,7 @@ export class Sweeper {
   #expireClaim(queue: QueueState, id: string): void {
     const { uptime } = this.#deps;
     const now = this.#deps.now();
-    const stored = queue.find(id);
+    const stored = catchUp(this.#deps, queue, id);
     if (!stored?.claim || stored.claim.expiresAt > now) return;
     const { heartbeatAt, lease } = stored.claim;
     const claim = extendClaim(stored.task, stored.claim, now + uptime.remainingGrace(heartbeatAt, lease));
@@ -244,59 +207,4 @@ export class Sweeper {
     if (transition === null) queue.writeClaim(stored, claim);
     else queue.write(stored, transition, actor);
   }
-
-  /**
-   * Removes a batch of the oldest finished tasks above the limit of their group.
-   * @returns whether some were removed and more remain
-   */
-  #removeExcess(group: RetentionGroup): Promise<boolean> {
-    const { engine, store } = this.#deps;
-    return engine.runCommand(async (queue) => {
-      const limit = Math.min(countExcessTasks(queue, group), removalsPerStep);
-      const pages = await Promise.all(
-        (limit > 0 ? group.statuses : []).map(async (kind) => {
-          const { entries } = await store.range({ prefix: duePrefix(kind), limit });
-          return entries.map((entry) => ({ kind, entry, time: parseDueKeyTime(kind, entry.key) }));
-        }),
-      );
-      const oldest = await loadDueTasks(
-        queue,
-        pages
-          .flat()
-          .sort((a, b) => a.time - b.time)
-          .slice(0, limit),
-      );
-      return () => {
-        const hasExcess = (): boolean => countExcessTasks(queue, group) > 0;
-        const removed = oldest.filter(({ kind, entry }) => hasExcess() && queue.removeFinished(entry, kind, actor));
-        // Under load, there is always a small excess again.
-        return removed.length > 0 && hasExcess() && (limit === removalsPerStep || oldest.length < limit);
-      };
-    });
-  }
-}
-
-/** Loads the tasks that their entries do not describe fully. Returns the entries that a step can process. */
-async function loadDueTasks<Due extends DueEntry>(queue: QueueState, due: readonly Due[]): Promise<Due[]> {
-  const unknown = due.filter(({ entry }) => listFinishedKeys(entry) === undefined);
-  await Promise.all(unknown.slice(0, tasksPerStep).map(({ entry }) => queue.loadTask(getTaskIdFromKey(entry.key))));
-  const firstSkipped = unknown[tasksPerStep];
-  return due.slice(0, firstSkipped && due.indexOf(firstSkipped));
-}
-
-/** Statuses that share a limit. Failed tasks have their own, so that successful ones cannot evict them. */
-interface RetentionGroup {
-  readonly statuses: readonly FinalStatus[];
-  readonly maximum: number;
-}
-
-function getRetentionGroups({ retention }: TaskSettings): RetentionGroup[] {
-  return [
-    { statuses: ["completed", "cancelled"], maximum: retention.maxFinishedTasks },
-    { statuses: ["failed"], maximum: retention.maxFailedTasks },
-  ];
-}
-
-function countExcessTasks({ counts }: Pick<Ledger, "counts">, { statuses, maximum }: RetentionGroup): number {
-  return statuses.reduce((sum, status) => sum + counts[status], 0) - maximum;
 }

@@ -1,7 +1,17 @@
 /** The stored values of a task, and the writes that change them. Pure. */
 import { buildJsonObject, jsonNull, type JsonText, splitJson } from "../../common/json-text.ts";
 import type { Compare, Entry, Operation } from "../../store/store.ts";
-import { claimKey, dueKey, formatVersion, indexEntries, outdatedQueueKey, stateKey, taskKey } from "./layout.ts";
+import {
+  claimKey,
+  dueKey,
+  formatVersion,
+  indexEntries,
+  outdatedQueueKey,
+  stateKey,
+  summarize,
+  taskKey,
+  type TaskSummary,
+} from "./layout.ts";
 import { type Claim, errorJson, type Task, type TaskError, type TaskState } from "./task.ts";
 import { startAttempt } from "./transitions.ts";
 
@@ -20,7 +30,7 @@ export interface TaskEntries {
 }
 
 /** Format 2 has `checkAt` instead of the type and the attempts, and its token may be the revision that created the key. */
-export interface StoredClaim extends Omit<Claim, "token">, Partial<Pick<Task, "type" | "attempts">> {
+export interface StoredClaim extends Omit<Claim, "token">, Partial<TaskSummary & Pick<Task, "attempts">> {
   readonly token?: number;
   readonly checkAt?: number;
 }
@@ -39,10 +49,15 @@ const emptyState = {
   error: null,
 };
 
+const removableFields = { deadLetter: undefined, previous: undefined, next: undefined };
+
 export function encodeTask(task: Task): string {
-  const { priority, labels, idempotency, submittedAt, timeout, maxAttempts, payload } = task;
-  const fixed = { priority, labels, idempotency: idempotency ?? undefined, submittedAt, timeout, maxAttempts };
-  return formatPrefix + buildJsonObject(Object.assign(getStateFields(task), fixed), { payload, ...getTexts(task) });
+  const { priority, labels, idempotency, submittedAt, timeout, maxAttempts, size, uniqueKey, orderKey, payload } = task;
+  const keys = { idempotency: idempotency ?? undefined, uniqueKey, orderKey };
+  const fixed = { priority, labels, submittedAt, timeout, maxAttempts, size };
+  return (
+    formatPrefix + buildJsonObject(Object.assign(getStateFields(task), fixed, keys), { payload, ...getTexts(task) })
+  );
 }
 
 function getStateFields(task: Task): object {
@@ -59,6 +74,8 @@ function getStateFields(task: Task): object {
     message: task.message,
     restartedAt: task.restartedAt,
     deadLetter: task.deadLetter,
+    previous: task.previous,
+    next: task.next,
   };
 }
 
@@ -82,14 +99,15 @@ export function decodeClaim({ value }: Entry): StoredClaim {
 }
 
 export function decodeTask(id: string, entries: TaskEntries): StoredTask {
-  const isOutdated = !entries.task.value.startsWith(formatPrefix);
+  const isOutdated = entries.task.value.startsWith("{");
   const submitted = decodeFields(isOutdated ? entries.task.value : entries.task.value.slice(formatPrefix.length));
-  const changed = entries.state && { deadLetter: undefined, ...decodeFields(entries.state.value) };
+  const changed = entries.state && { ...removableFields, ...decodeFields(entries.state.value) };
   let task = { id, idempotency: null, ...submitted, ...changed } as Task;
   let claim: Claim | null = null;
   const indexKeys = isOutdated && task.status === "pending" ? [outdatedQueueKey(task)] : [];
   if (entries.claim !== null) {
-    const { type: _, attempts, checkAt, token = entries.claim.createRevision, ...fields } = decodeClaim(entries.claim);
+    const { attempts, checkAt, token = entries.claim.createRevision, ...stored } = decodeClaim(entries.claim);
+    const { type: _type, bytes: _bytes, source: _source, ...fields } = stored;
     // The state is newer if the claim has ended between the two reads.
     if (attempts !== undefined && token > (task.endedClaim?.token ?? 0))
       task = startAttempt(task, attempts, fields.claimedAt);
@@ -128,8 +146,9 @@ export function getKeyChanges(before: StoredTask | null, after: TaskState | null
     return changes;
   }
   const { task, claim } = after;
-  if (before === null || before.outdated !== undefined) put(taskKey(task.id), encodeTask((before ?? after).task));
+  if (before === null || before.task.size !== task.size) put(taskKey(task.id), encodeTask(task));
+  else if (before.outdated !== undefined) put(taskKey(task.id), encodeTask(before.task));
   if (before !== null && !isClaimOnly) put(stateKey(task.id), buildJsonObject(getStateFields(task), getTexts(task)));
-  if (claim !== null) put(claimKey(task.id), JSON.stringify({ type: task.type, attempts: task.attempts, ...claim }));
+  if (claim !== null) put(claimKey(task.id), JSON.stringify({ ...summarize(task), attempts: task.attempts, ...claim }));
   return changes;
 }

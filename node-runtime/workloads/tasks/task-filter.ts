@@ -1,4 +1,4 @@
-/** The conditions by which tasks are listed and retried in bulk. */
+/** The conditions by which tasks are listed and changed in bulk. */
 import * as z from "zod";
 import { time } from "./route-common.ts";
 import { errorReasons, type Task } from "./task.ts";
@@ -10,7 +10,7 @@ export const taskFilter = z.strictObject({
   finished_before: time.optional().describe("Exclusive"),
 });
 
-interface TaskFilter extends z.output<typeof taskFilter> {
+export interface TaskFilter extends z.output<typeof taskFilter> {
   readonly labels?: readonly (readonly [name: string, value: string])[];
 }
 

@@ -9,9 +9,9 @@ import {
   claimKey,
   claimPrefix,
   duePrefix,
-  getIndexedType,
   getPrefixEnd,
   getTaskIdFromKey,
+  parseIndexValue,
   stateKey,
   taskKey,
   taskPrefix,
@@ -20,9 +20,9 @@ import {
 import { taskNotFound } from "./problems.ts";
 import { readQueueHeads } from "./queue-heads.ts";
 import { decodeTask } from "./task-codec.ts";
-import type { Task, TaskState, TaskStatus } from "./task.ts";
+import { isOfType, type Task, type TaskState, type TaskStatus } from "./task.ts";
 
-export interface TaskQuery extends PageQuery {
+interface TaskQuery extends PageQuery {
   /** Undefined means all tasks. */
   readonly status?: TaskStatus | undefined;
   /** Empty or undefined means all types. */
@@ -90,28 +90,42 @@ export class TaskReader {
   async list(query: TaskQuery): Promise<TaskPage> {
     const { status, types = [], matches } = query;
     const isFiltered = matches !== undefined || (types.length > 0 && status !== "pending");
-    const isWanted = (type: string | undefined) => type === undefined || types.length === 0 || types.includes(type);
     const tasks: TaskState[] = [];
     let after = query.cursor === undefined ? undefined : parseCursor(query.cursor);
     let scanned = 0;
     for (;;) {
       const shape = { after, order: query.order, limit: isFiltered ? scanLimit : query.limit };
-      const { entries, more } = await (status === "pending"
-        ? this.#readPendingPage(types, shape)
-        : this.#readPage(indexPrefix(status), shape));
-      const positions = entries.filter(({ type }) => isWanted(type)).map(({ position }) => position);
-      after = entries.at(-1)?.position;
+      const page = await this.readIndex(status, types, shape);
+      const { positions, more } = page;
+      after = page.last;
       for await (const [position, state] of this.#readTasks(positions, status)) {
-        if (!isWanted(state.task.type) || matches?.(state.task) === false) continue;
+        if (!isOfType(types, state.task.type) || matches?.(state.task) === false) continue;
         if (status !== undefined && state.task.status !== status) continue;
         tasks.push(withoutContents(state));
         if (tasks.length === query.limit)
           return { tasks, nextCursor: position === after && !more ? null : formatCursor(position) };
       }
-      scanned += entries.length;
+      scanned += page.scanned;
       if (!more || after === undefined) return { tasks, nextCursor: null };
       if (scanned >= scanLimit) return { tasks, nextCursor: formatCursor(after) };
     }
+  }
+
+  /**
+   * Reads one page of the index of a status. Its positions end with the IDs of the tasks that may have these types.
+   * @returns also the last position that was scanned, and how many were
+   */
+  async readIndex(
+    status: TaskStatus | undefined,
+    types: readonly string[],
+    shape: PageShape,
+  ): Promise<{ positions: string[]; last: string | undefined; scanned: number; more: boolean }> {
+    const { entries, more } = await (status === "pending"
+      ? this.#readPendingPage(types, shape)
+      : this.#readPage(indexPrefix(status), shape));
+    const wanted = entries.filter(({ type }) => type === undefined || isOfType(types, type));
+    const positions = wanted.map(({ position }) => position);
+    return { positions, last: entries.at(-1)?.position, scanned: entries.length, more };
   }
 
   /** Yields the tasks for adjacent positions of an index. Skips tasks that no longer exist. */
@@ -155,7 +169,7 @@ export class TaskReader {
     const { entries, more } = await this.#store.range({ ...selection, ...shape, keysOnly });
     const toEntry = ({ key, value }: Entry) => ({
       position: key.slice(prefix.length),
-      ...(!keysOnly && { type: getIndexedType(value) }),
+      ...(!keysOnly && { type: parseIndexValue(value).type }),
     });
     return { entries: entries.map(toEntry), more };
   }
@@ -248,11 +262,11 @@ function indexPrefix(status: Exclude<TaskStatus, "pending"> | undefined): string
   return status === "running" ? claimPrefix : duePrefix(status === "scheduled" ? "retry" : status);
 }
 
-function formatCursor(position: string): string {
+export function formatCursor(position: string): string {
   return Buffer.from(position).toString("base64url");
 }
 
-function parseCursor(cursor: string): string {
+export function parseCursor(cursor: string): string {
   const rest = Buffer.from(cursor, "base64url").toString();
   if (!/^(?:\d{1,16}\/)?[0-9a-f-]{36}$/.test(rest)) {
     throw new ApiProblem(

@@ -1,13 +1,14 @@
 /** The operations on single tasks. Each applies the pure state machine in the engine. */
 import { compactJson, jsonNull, type JsonText, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
+import { assertCapacity } from "./admission.ts";
 import type { TaskContext } from "./context.ts";
 import type { QueueState } from "./engine/queue-state.ts";
 import { taskNotFound } from "./problems.ts";
 import { fitToLimit, parseDeadline, parseSubmission, type SubmissionBody } from "./submission.ts";
 import { reservedBytes, type Submitted, type Submitter } from "./submitter.ts";
 import { encodeTask, type StoredTask } from "./task-codec.ts";
-import type { Claim, Task, TaskState } from "./task.ts";
+import { type Claim, isOfType, type Task, type TaskState } from "./task.ts";
 import * as transitions from "./transitions.ts";
 import type { Failure, Transition } from "./transitions.ts";
 
@@ -59,7 +60,7 @@ export class TaskService {
     const { settings, now } = this.#deps;
     try {
       return await this.change(id, (state) => {
-        if (types.length > 0 && !types.includes(state.task.type)) throw taskNotFound(id);
+        if (!isOfType(types, state.task.type)) throw taskNotFound(id);
         const completion = transitions.complete(state, token, result, now());
         if (completion === null) return [null, ""];
         const maximum = Math.min(settings().maxResultBytes, this.#getFreeBytes(state.task, result));
@@ -87,12 +88,16 @@ export class TaskService {
   /** Ends an attempt without a result. The task is either retried or marked as failed. An oversized error is shortened. */
   fail(id: string, token: number, failure: Failure): Promise<TaskState> {
     const { settings, now } = this.#deps;
-    return this.change(id, (state) => {
+    return this.change(id, (state, queue) => {
+      const { retry } = settings();
+      const policy = queue.limits.getPolicy(state.task.type);
+      const { retryDelay: delay = retry.delay, retryBackoff: backoff = retry.backoff } = policy;
+      const maxDelay = policy.retryMaxDelay ?? Math.max(retry.maxDelay, delay);
       const fitted = shortenFailure(failure, maxErrorLength, maxDetailBytes);
       const text = toJsonText(fitted);
       const isTooLarge = Buffer.byteLength(text) > this.#getFreeBytes(state.task, text);
       const stored = isTooLarge ? shortenFailure(failure, shortErrorLength, jsonNull.length) : fitted;
-      return [transitions.fail(state, token, stored, settings().retry, now()), getWorkerId(state)];
+      return [transitions.fail(state, token, stored, { delay, backoff, maxDelay }, now()), getWorkerId(state)];
     });
   }
 
@@ -104,11 +109,11 @@ export class TaskService {
 
   /** Queues a failed, cancelled or scheduled task immediately and resets its attempts. */
   async retry(id: string, deadline: string | null | undefined, actor: string): Promise<TaskState> {
-    const { now, submitter } = this.#deps;
+    const { now } = this.#deps;
     const parsedDeadline = deadline === undefined ? undefined : parseDeadline(deadline, now());
     return this.change(id, (state, queue) => {
       const transition = transitions.retry(state, parsedDeadline, now());
-      if (state.task.status !== "scheduled") submitter.assertCapacity(queue, 1);
+      if (state.task.status !== "scheduled") assertCapacity(this.#deps, queue, [transition.after.task]);
       return [transition, actor];
     });
   }
@@ -142,7 +147,7 @@ export class TaskService {
 
   #withTask<Result>(id: string, apply: (stored: StoredTask, queue: QueueState) => Result): Promise<Result> {
     return this.#deps.engine.runCommand(async (queue) => {
-      await queue.loadTask(id);
+      await queue.reads.loadTask(id);
       return () => apply(queue.get(id), queue);
     });
   }

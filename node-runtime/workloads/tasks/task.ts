@@ -97,6 +97,15 @@ export interface Task {
   /** The error of the latest failed attempt. Null after a success. */
   readonly error: TaskError | null;
   readonly endedClaim: EndedClaim | null;
+  /** Bytes of the payload and the labels. Unknown before format 4. */
+  readonly size?: number;
+  /** No other task of the type has this key while both are active. */
+  readonly uniqueKey?: string | undefined;
+  /** The active tasks of a type with this key form a group, and run in the order in which they have joined it. */
+  readonly orderKey?: string | undefined;
+  /** The IDs of the adjacent tasks of its group. It waits for the previous one. */
+  readonly previous?: string | undefined;
+  readonly next?: string | undefined;
   /** Set if the task was sent as a message. Its payload then has the message's body and attributes. */
   readonly message?: { readonly sender: string; readonly firstClaimedAt?: number };
   /** When a retry or a redrive last reset its attempts. */
@@ -131,6 +140,16 @@ export function getEnqueueTime({ restartedAt, submittedAt }: Task): number {
   return restartedAt ?? submittedAt;
 }
 
+/** @param types empty means all */
+export function isOfType(types: readonly string[], type: string): boolean {
+  return types.length === 0 || types.includes(type);
+}
+
+/** A finished task and a dead letter are not active. */
+export function isActive({ status, deadLetter }: Task): boolean {
+  return !isFinal(status) && deadLetter === undefined;
+}
+
 export function isFinal(status: TaskStatus | DueKind): status is FinalStatus {
   return status === "completed" || status === "failed" || status === "cancelled";
 }
@@ -147,6 +166,9 @@ export function taskBody(state: TaskState, contents: boolean): JsonText {
     priority: task.priority,
     labels: task.labels,
     idempotency_key: task.idempotency?.clientKey ?? task.idempotency?.key ?? null,
+    unique_key: task.uniqueKey ?? null,
+    order_key: task.orderKey ?? null,
+    waits_for: task.previous ?? null,
     dead_letter_source: task.deadLetter?.source ?? null,
     submitted_at: formatTime(task.submittedAt),
     deadline: formatTime(task.deadline),

@@ -7,7 +7,7 @@
  * - fail: running -> scheduled -> pending, if the task is retried
  * - cancel: from pending, running or scheduled
  * - retry: from failed, cancelled or scheduled to pending
- * - dead-letter, redrive: pending -> pending, with a different type
+ * - dead-letter, redrive: pending -> pending, with a different type; a last attempt can end in a dead-letter queue too
  */
 import { jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -36,7 +36,7 @@ export type Submission = Pick<
   Task,
   "type" | "priority" | "payload" | "labels" | "idempotency" | "deadline" | "timeout" | "maxAttempts" | "message"
 > &
-  Partial<Pick<Task, "notBefore">>;
+  Partial<Pick<Task, "notBefore" | "uniqueKey" | "orderKey">>;
 
 /** A failed attempt, as its worker reports it. */
 export interface Failure extends Omit<TaskError, "reason"> {
@@ -45,13 +45,14 @@ export interface Failure extends Omit<TaskError, "reason"> {
   readonly retryAfter?: number | undefined;
 }
 
-export function submit(id: string, submission: Submission, now: number): Transition {
+export function submit(id: string, submission: Submission, now: number, submittedAt = now): Transition {
   const notBefore = isPast(submission.notBefore ?? null, now) ? null : (submission.notBefore ?? null);
   const task: Task = {
     id,
     ...submission,
+    size: Buffer.byteLength(submission.payload) + Object.entries(submission.labels).flat().join("").length,
     status: notBefore === null ? "pending" : "scheduled",
-    submittedAt: now,
+    submittedAt,
     attempts: 0,
     queuedAt: now,
     notBefore,
@@ -119,11 +120,13 @@ export function complete(state: TaskState, token: number, result: JsonText, now:
 
 /**
  * Completes a task whatever its current claim, as deleting a message does, even if it failed because its last claim expired.
+ * A message loses its body.
  * @returns null if the task is otherwise finished
  */
 export function acknowledge({ task, claim: activeClaim }: TaskState, now: number): Transition | null {
   if (isFinal(task.status) && !(task.status === "failed" && task.error?.reason === "claim-expired")) return null;
-  const next: Task = { ...task, status: "completed", notBefore: null, error: null, finishedAt: now };
+  const withoutBody = task.message && { payload: jsonNull, size: 0 };
+  const next: Task = { ...task, ...withoutBody, status: "completed", notBefore: null, error: null, finishedAt: now };
   const after = activeClaim === null ? { task: next, claim: null } : endClaim(next, activeClaim, "complete");
   return { action: "complete", after };
 }
@@ -195,8 +198,8 @@ function hasAttemptsLeft(task: Task): boolean {
 }
 
 /** A message gets the retention of its new queue. Any other task keeps its submitter's deadline. */
-function getMovedDeadline(task: Task, retention: number): number | null {
-  return task.message === undefined ? task.deadline : getEnqueueTime(task) + retention;
+function getMovedDeadline(task: Task, retention: number | undefined): number | null {
+  return task.message === undefined || retention === undefined ? task.deadline : getEnqueueTime(task) + retention;
 }
 
 /** The work is done, so another attempt would repeat its side effects. */
@@ -204,15 +207,21 @@ function hasRejectedResult({ rejectedReport }: Claim): boolean {
   return rejectedReport?.reason === "result-too-large";
 }
 
-/** Moves a pending task to a dead-letter queue. */
-export function deadLetter({ task }: TaskState, type: string, retention: number, now: number): Transition {
+/** Moves a pending or failed task to a dead-letter queue. */
+export function deadLetter({ task }: TaskState, type: string, retention: number | undefined, now: number): Transition {
   const deadline = getMovedDeadline(task, retention);
-  const moved = { ...task, type, deadline, deadLetter: { source: task.type, attempts: task.attempts } };
+  const moved = {
+    ...task,
+    type,
+    deadline,
+    finishedAt: null,
+    deadLetter: { source: task.type, attempts: task.attempts },
+  };
   return { action: "dead-letter", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 
 /** Moves a pending task out of a dead-letter queue, and resets its attempts. */
-export function redrive({ task }: TaskState, type: string, retention: number, now: number): Transition {
+export function redrive({ task }: TaskState, type: string, retention: number | undefined, now: number): Transition {
   const reset = { ...task, type, deadLetter: undefined, restartedAt: now, attempts: 0, error: null };
   const moved = { ...reset, deadline: getMovedDeadline(reset, retention) };
   return { action: "redrive", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };

@@ -9,8 +9,8 @@ export const data: WorkloadData = {
       // Indexes, counts and the log are derived. Only retention deletes a task; a cancellation updates it.
       isClientWrite: (key, value) =>
         /^tasks\/(?:task|state)\//.test(key) ? value !== null : /^tasks\/(?:policy|schedule)\//.test(key),
-      // Format 3 has a prefix instead of the ID.
-      formatValue: (key, value) => value.replace(/^3\{/, `{"id":"${key.slice(key.lastIndexOf("/") + 1)}",`),
+      // Since format 3, a task has a prefix instead of the ID.
+      formatValue: (key, value) => value.replace(/^\d\{/, `{"id":"${key.slice(key.lastIndexOf("/") + 1)}",`),
     },
   ],
   datasets: [],

@@ -9,7 +9,7 @@ export const taskMetrics = {
   tasks: gauge("tasks", "Tasks in the cluster, by status.", ["status"]),
   byType: gauge(
     "tasks_by_type",
-    "Tasks in the cluster, by type and status. Types beyond the 100 with the most unfinished tasks are summed as `(other)`.",
+    "Tasks in the cluster, by type and status. Types beyond 100 are summed as `(other)`: declared types come first, and then those with the most unfinished tasks.",
     ["type", "status"],
   ),
   oldestPending: gauge(
@@ -18,9 +18,26 @@ export const taskMetrics = {
     ["type"],
   ),
   held: gauge("tasks_held", "Pending tasks of paused types and of dead-letter queues."),
+  typeHeld: gauge("task_type_held", "1 if a type is paused or a dead-letter queue, for the types of tasks_by_type.", [
+    "type",
+  ]),
+  deadLetters: gauge("tasks_dead_letters", "Unfinished dead letters, by the type that they came from.", ["type"]),
+  typeQueueUsage: gauge(
+    "task_type_queue_usage_ratio",
+    "The waiting tasks and dead letters of a type, as a fraction of its limit or of its share of tasks.max_queued.",
+    ["type"],
+  ),
+  typeBytes: gauge("task_type_bytes", "Estimated size of a type's tasks, by state (unfinished, finished).", [
+    "type",
+    "state",
+  ]),
+  typeRejected: counter("task_type_rejected_total", "Submissions rejected with queue-full, by type.", ["type"]),
+  typeFailed: counter("task_type_failed_total", "Tasks that failed permanently or became dead letters, by type.", [
+    "type",
+  ]),
   transitions: counter(
     "task_transitions_total",
-    "Actions on tasks, by type. Types beyond the first 100 that a node has seen are counted as `(other)`.",
+    "Actions on tasks, by type. Undeclared types beyond the first 100 that a node has seen are counted as `(other)`.",
     ["type", "action"],
   ),
   missedSlots: counter("task_schedules_missed_total", "Times that a schedule dropped one or more missed slots."),

@@ -5,6 +5,7 @@ import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { deletes, locksOut } from "../../kit/impact.ts";
 import { lowered, raised, sizeLowered } from "../../kit/triggers.ts";
+import { schedules, types } from "./declarations.ts";
 
 const priority = (defaultValue: number) => z.int().min(-1000).max(1000).default(defaultValue);
 
@@ -60,7 +61,8 @@ const retry = section(
 const retention = section(
   {
     title: "Retention",
-    description: "Retention of finished tasks and of the operations log.",
+    description:
+      "Retention of finished tasks and of the operations log. Above a limit, the type that has the most loses its oldest tasks.",
   },
   {
     finishedTasks: option(duration({ min: "1m", max: "365d" }).default("7d"), {
@@ -69,7 +71,7 @@ const retention = section(
       impact: deletes(lowered, "older finished tasks and their results"),
     }),
     maxFinishedTasks: option(z.int().min(0).max(10_000_000).default(100_000), {
-      description: "Maximum number of completed and cancelled tasks to keep. The oldest are deleted first.",
+      description: "Maximum number of completed and cancelled tasks to keep.",
       unit: "tasks",
       apply: "hot",
       impact: deletes(lowered, "the oldest finished tasks and their results"),
@@ -82,11 +84,18 @@ const retention = section(
     }),
     maxFailedTasks: option(z.int().min(0).max(10_000_000).optional(), {
       description:
-        "Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. The oldest are deleted first. If unset, it equals `max_finished_tasks`.",
+        "Maximum number of failed tasks to keep, in addition to `max_finished_tasks`. If unset, it equals `max_finished_tasks`.",
       example: 500_000,
       unit: "tasks",
       apply: "hot",
       impact: deletes(lowered, "the oldest failed tasks"),
+    }),
+    maxSize: option(size({ min: "1Mi" }).optional(), {
+      description:
+        "Maximum size of all finished tasks. Regardless of it, they are deleted before they would fill the store.",
+      example: "500Mi",
+      apply: "hot",
+      impact: deletes(sizeLowered, "the oldest finished tasks and their results"),
     }),
     maxOperations: option(z.int().min(1_000).max(100_000_000).default(1_000_000), {
       description: "Maximum number of entries in the operations log. The oldest are deleted first.",
@@ -141,7 +150,7 @@ export const tasks = section(
     }),
     maxQueued: option(z.int().min(1).max(10_000_000).default(100_000), {
       description:
-        "Maximum number of pending and scheduled tasks. Further submissions get status 429 with Retry-After.",
+        "Maximum number of pending and scheduled tasks. A type without a limit in `types` may use 90% of what the others leave. Further submissions get status 429 with Retry-After.",
       unit: "tasks",
       apply: "hot",
       impact: locksOut(lowered, "submitters while more tasks are queued"),
@@ -170,6 +179,8 @@ export const tasks = section(
     priorities: priorities.prefault({}),
     retry: retry.prefault({}),
     retention: retention.prefault({}),
+    types,
+    schedules,
     keyValue: keyValue.prefault({}),
   },
 );

@@ -3,8 +3,10 @@ import { parseDuration } from "../../kit/duration.ts";
 import { parseSize } from "../../kit/size.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
+import { declarationRules } from "./declaration-rules.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
+  ...declarationRules,
   {
     id: "task-priorities-in-order",
     severity: "error",

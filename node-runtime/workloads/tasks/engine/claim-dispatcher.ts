@@ -8,13 +8,14 @@ import type { TaskContext } from "../context.ts";
 import { maintenanceProblem } from "../maintenance.ts";
 import type { TaskService } from "../task-service.ts";
 import type { TaskState } from "../task.ts";
+import { getShare } from "../types/shares.ts";
 import { type Assignment, ClaimRound, type Claimant } from "./claim-round.ts";
 import type { QueueState } from "./queue-state.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
 
 export interface ClaimRequest extends Claimant {
-  /** Maximum number of tasks. */
-  readonly limit: number;
+  /** If this is false, the request gets no tasks and returns. */
+  readonly isCurrent?: (queue: QueueState) => boolean;
   /** Milliseconds to wait for the first task. */
   readonly wait: number;
   /** Aborts if the client disconnects or is rejected from now on. In the latter case the reason is the ApiProblem. */
@@ -33,6 +34,8 @@ interface Waiter {
   timedOut: boolean;
   /** Too many requests are already waiting, so it takes what is available or is rejected or held. */
   readonly overLimit: boolean;
+  /** After this time of the monotonic clock, it no longer skips tasks that turn out to be purged or expired. */
+  readonly skipsUntil: number;
 }
 
 interface DispatcherDeps extends TaskContext {
@@ -65,7 +68,9 @@ export class ClaimDispatcher {
    */
   claim(request: ClaimRequest): Promise<readonly TaskState[]> {
     // Forwarded requests must leave room for those that no other node can hold.
-    const maxWaiting = this.#deps.settings().maxWaiting / (request.hold === undefined ? 1 : 2);
+    const { maxWaiting, maxWait } = this.#deps.settings();
+    const free = maxWaiting / (request.hold === undefined ? 1 : 2) - this.waiting;
+    const own = this.#waiters.countLike(request);
     return new Promise((resolve, reject) => {
       const onTimeout = () => {
         this.#timeOut(waiter);
@@ -82,7 +87,8 @@ export class ClaimDispatcher {
         types: request.types,
         claimed: [],
         timedOut: request.wait <= 0 || this.#waitingEnded,
-        overLimit: request.wait > 0 && this.waiting >= maxWaiting,
+        overLimit: request.wait > 0 && (free <= 0 || own >= getShare(free, own)),
+        skipsUntil: performance.now() + maxWait,
         finish: (problem) => {
           clearTimeout(timer);
           request.signal?.removeEventListener("abort", onAbort);
@@ -166,9 +172,12 @@ export class ClaimDispatcher {
       throw maintenanceProblem("claims", queue.maintenance, settings().maintenanceRetryAfter);
     const round = new ClaimRound(this.#deps, queue);
     const pick = (waiter: Waiter): boolean => {
-      const assignment = round.pick(waiter.request, waiter.request.limit - waiter.claimed.length);
+      const { request, claimed } = waiter;
+      const isCurrent = request.isCurrent?.(queue) ?? true;
+      const assignment = round.pick(request, isCurrent ? request.limit - claimed.length : 0);
       assignments.set(waiter, assignment);
-      return assignment.tasks.length > 0;
+      waiter.timedOut ||= !isCurrent;
+      return assignment.tasks.length > 0 || !isCurrent;
     };
     this.#waiters.visitWoken(pick, () => round.hasRoom);
     for (const [type, renewsAt] of round.throttled) this.#wakeAfter(type, renewsAt - now());
@@ -188,7 +197,7 @@ export class ClaimDispatcher {
   }
 
   #settle(waiter: Waiter, { mayGetMore }: Assignment): void {
-    if (mayGetMore) this.#waiters.wake(waiter);
+    if (mayGetMore && performance.now() < waiter.skipsUntil) this.#waiters.wake(waiter);
     else if (waiter.claimed.length > 0 || waiter.timedOut) waiter.finish();
     else if (waiter.overLimit) {
       const { hold, wait } = waiter.request;
@@ -213,6 +222,6 @@ export class ClaimDispatcher {
 }
 
 function createTooManyWaitersError(limit: number): ApiProblem {
-  const detail = `no task is pending, and ${limit} claims are already waiting, which is the limit (half of network.max_concurrent_connections)`;
+  const detail = `no task is pending, and too many claims of this type are waiting; all types share a limit of ${limit} (half of network.max_concurrent_connections)`;
   return tooManyOpen(detail);
 }

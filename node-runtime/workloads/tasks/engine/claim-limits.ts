@@ -3,7 +3,7 @@ import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { Entry, Store } from "../../../store/store.ts";
 import { claimPrefix, duePrefix, gatePrefix, getTaskIdFromKey, policyPrefix } from "../layout.ts";
 import { decodeClaim, type KeyChange } from "../task-codec.ts";
-import { decodePolicy, type TypePolicy } from "../types/type-policies.ts";
+import { decodePolicy, type TypePolicy } from "../types/type-policy.ts";
 
 interface RunningTask {
   readonly type: string;
@@ -43,8 +43,8 @@ export class ClaimLimits {
     return limits;
   }
 
-  get policyCount(): number {
-    return this.#policies.size;
+  get policies(): ReadonlyMap<string, TypePolicy> {
+    return this.#policies;
   }
 
   isRunning(id: string): boolean {

@@ -1,9 +1,10 @@
 /** The claims of one round: picks tasks from the ready queue, reads them, and claims them. */
-import type { TaskContext } from "../context.ts";
-import { getTaskIdFromKey } from "../layout.ts";
+import { type ActionDeps, catchUp } from "../bulk/bulk-actions.ts";
+import { getClaimOrder, getTaskIdFromKey } from "../layout.ts";
 import type { StoredTask } from "../task-codec.ts";
 import type { TaskState } from "../task.ts";
 import { claim, deadLetter, passDeadline, type Transition } from "../transitions.ts";
+import { getRedrivePolicy } from "../types/type-policy.ts";
 import type { QueueState } from "./queue-state.ts";
 import type { ReadyTask } from "./ready-queue.ts";
 
@@ -14,11 +15,15 @@ export interface Claimant {
   readonly types: readonly string[];
   /** Default: `tasks.heartbeat_timeout`. */
   readonly lease?: number | undefined;
+  /** Maximum number of tasks. */
+  readonly limit: number;
+  /** Whether it also gets the next tasks of a group, as a receive from a FIFO queue does. */
+  readonly takesGroups?: boolean;
 }
 
 /** What one request gets in the round. */
 export interface Assignment {
-  readonly tasks: readonly ReadyTask[];
+  readonly tasks: ReadyTask[];
   /** Whether it may get more in the next round. */
   mayGetMore: boolean;
 }
@@ -29,13 +34,16 @@ const tasksPerRound = 256;
 export class ClaimRound {
   /** The types whose rate limit has held back a task, and when their windows end. */
   readonly throttled = new Map<string, number>();
-  readonly #deps: Pick<TaskContext, "settings">;
+  readonly #deps: ActionDeps;
   readonly #queue: QueueState;
   readonly #now: number;
   readonly #picked: ReadyTask[] = [];
+  readonly #claimed = new Set<string>();
+  /** The assignments that may be filled up from their groups, and their limits. */
+  readonly #takingGroups = new Map<Assignment, number>();
   readonly #allowances = new Map<string, { tasks: number; renewsAt?: number }>();
 
-  constructor(deps: Pick<TaskContext, "settings" | "now">, queue: QueueState) {
+  constructor(deps: ActionDeps, queue: QueueState) {
     this.#deps = deps;
     this.#queue = queue;
     this.#now = deps.now();
@@ -46,33 +54,37 @@ export class ClaimRound {
   }
 
   /** Removes the best tasks for a request from the ready queue. */
-  pick({ types }: Claimant, limit: number): Assignment {
+  pick({ types, takesGroups }: Claimant, limit: number): Assignment {
     const { ready, limits } = this.#queue;
     const isClaimable = (type: string): boolean => {
-      if (types.length === 0 && limits.getPolicy(type).queue?.isDeadLetterQueue) return false;
+      if (types.length === 0 && limits.getPolicy(type).isDeadLetterQueue) return false;
       const { tasks, renewsAt } = this.#getAllowance(type);
       if (tasks <= 0 && renewsAt !== undefined) this.throttled.set(type, renewsAt);
       return tasks > 0;
     };
-    const tasks: ReadyTask[] = [];
-    while (tasks.length < limit) {
+    const assignment: Assignment = { tasks: [], mayGetMore: false };
+    while (assignment.tasks.length < limit) {
       const task = this.hasRoom ? ready.take(types, isClaimable) : "unread";
-      if (typeof task !== "object") return { tasks, mayGetMore: task === "unread" };
+      assignment.mayGetMore = task === "unread";
+      if (typeof task !== "object") break;
       this.#getAllowance(task.type).tasks -= 1;
       this.#picked.push(task);
-      tasks.push(task);
+      assignment.tasks.push(task);
     }
-    return { tasks, mayGetMore: false };
+    if (takesGroups) this.#takingGroups.set(assignment, limit);
+    return assignment;
   }
 
   /** If it fails, the tasks return to the ready queue. */
   async loadTasks(): Promise<void> {
-    const queue = this.#queue;
-    const reads = await Promise.allSettled(this.#picked.map(({ order }) => queue.loadTask(getTaskIdFromKey(order))));
-    const failure = reads.find((read) => read.status === "rejected");
-    if (failure === undefined) return;
-    for (const task of this.#picked) queue.ready.add(task);
-    throw failure.reason;
+    const { reads, ready } = this.#queue;
+    try {
+      await Promise.all(this.#picked.map(({ order }) => reads.loadTask(getTaskIdFromKey(order))));
+      for (const [{ tasks }, limit] of this.#takingGroups) await this.#addFollowers(tasks, limit);
+    } catch (error) {
+      for (const task of this.#picked) ready.add(task);
+      throw error;
+    }
   }
 
   /**
@@ -81,12 +93,14 @@ export class ClaimRound {
    */
   claim({ type, order }: ReadyTask, { workerId, lease }: Claimant, onCommit: (claimed: TaskState) => void): boolean {
     const queue = this.#queue;
-    const stored = queue.find(getTaskIdFromKey(order));
+    const stored = catchUp(this.#deps, queue, getTaskIdFromKey(order));
     if (stored?.task.status !== "pending" || stored.task.type !== type) {
-      // Another writer has changed the task.
+      // Another writer may have changed the task.
       queue.needsVerification = true;
       return false;
     }
+    const { id, previous } = stored.task;
+    if (previous !== undefined && !this.#claimed.has(previous)) return false;
     const terms = {
       workerId,
       lease,
@@ -98,6 +112,7 @@ export class ClaimRound {
       if (transition !== null) queue.write(stored, transition, "coordinator");
       return false;
     }
+    this.#claimed.add(id);
     queue.write(stored, transition, workerId, {
       operations: queue.limits.countClaim(type, this.#now),
       onCommit: () => {
@@ -107,14 +122,30 @@ export class ClaimRound {
     return true;
   }
 
+  /** Appends the pending tasks that directly follow these in their groups. */
+  async #addFollowers(tasks: ReadyTask[], limit: number): Promise<void> {
+    const queue = this.#queue;
+    for (const { type, order } of tasks) {
+      const allowance = this.#getAllowance(type);
+      const next = queue.find(getTaskIdFromKey(order))?.task.next;
+      if (next === undefined || tasks.length >= limit || allowance.tasks <= 0) continue;
+      await queue.reads.loadTask(next);
+      const { task } = queue.get(next);
+      if (task.status !== "pending") continue;
+      allowance.tasks -= 1;
+      tasks.push({ type, order: getClaimOrder(task) });
+    }
+  }
+
   /** Returns null if the task has attempts left, or if the dead-letter queue has been deleted. */
   #toDeadLetter(stored: StoredTask): Transition | null {
     const { limits } = this.#queue;
     const { task } = stored;
-    const redrive = limits.getPolicy(task.type).queue?.redrive;
+    const redrive = getRedrivePolicy(limits.getPolicy(task.type));
     if (redrive === undefined || task.attempts - (task.deadLetter?.attempts ?? 0) < redrive.maxAttempts) return null;
-    const target = limits.getPolicy(redrive.type).queue;
-    return target === undefined ? null : deadLetter(stored, redrive.type, target.retention, this.#now);
+    const target = limits.getPolicy(redrive.type);
+    if (target.queue === undefined && limits.getPolicy(task.type).deadLetterQueue === undefined) return null;
+    return deadLetter(stored, redrive.type, target.queue?.retention, this.#now);
   }
 
   #getAllowance(type: string): { tasks: number; renewsAt?: number } {

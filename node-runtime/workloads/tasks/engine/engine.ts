@@ -6,12 +6,12 @@ import { setImmediate } from "node:timers/promises";
 import { activeSpan, runInSharedSpan, type Span, type SpanStart, traceCall } from "../../../common/spans.ts";
 import { retryLater } from "../../../http/problem.ts";
 import { StoreFullError } from "../../../store/errors.ts";
-import { allNodesSupport } from "../../format-version.ts";
-import type { NodeServices } from "../context.ts";
+import type { TaskContext } from "../context.ts";
 import { formatVersion } from "../layout.ts";
 import { taskProblem } from "../problems.ts";
 import { type Change, FencedError } from "./fence.ts";
-import { type QueueDeps, QueueState } from "./queue-state.ts";
+import { listOutdatedNodes } from "./ownership.ts";
+import { NotCountedError, type QueueDeps, QueueState } from "./queue-state.ts";
 
 /**
  * Reads what it needs, and returns a function that decides and writes without waiting. The store does not have the changes of
@@ -35,7 +35,7 @@ interface AppliedJob {
   readonly respond: () => void;
 }
 
-interface EngineDeps extends QueueDeps, Pick<NodeServices, "cluster"> {
+interface EngineDeps extends QueueDeps, Pick<TaskContext, "cluster" | "counts"> {
   readonly onFenced: () => void;
 }
 
@@ -43,6 +43,9 @@ const jobsPerRound = 256;
 
 /** Two nodes that both act as the owner keep fencing each other. */
 const maxAttempts = 8;
+
+/** How long a round waits for the counts of a node that has them. They lag only by its watch. */
+const countsWaitMilliseconds = 1_000;
 
 const commitSpan = (): SpanStart => ({ name: "tasks commit", kind: "internal" });
 
@@ -81,8 +84,17 @@ export class Engine {
   runCommand<Result>(command: Command<Result>, { isLast = false } = {}): Promise<Result> {
     return traceCall(commitSpan, () => {
       const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-      (isLast ? this.#lastJobs : this.#jobs).push({ command, span: activeSpan(), resolve, reject, attempts: 0 });
-      this.#running ??= this.#runRounds();
+      const enqueue = (): void => {
+        (isLast ? this.#lastJobs : this.#jobs).push(job);
+        this.#running ??= this.#runRounds();
+      };
+      // Only this command waits for the counts of a node that has just started.
+      const fail = (error: unknown): void => {
+        if (error instanceof NotCountedError) this.#deps.counts.current().then(enqueue, reject);
+        else reject(error);
+      };
+      const job: Job = { command, span: activeSpan(), resolve, reject: fail, attempts: 0 };
+      enqueue();
       return promise as Promise<Result>;
     });
   }
@@ -150,7 +162,10 @@ export class Engine {
 
   async #open(): Promise<QueueState> {
     const queue = (this.#state ??= await QueueState.load(this.#deps));
-    if (!queue.fence.hasCurrentFormat && !allNodesSupport(this.#deps, formatVersion)) {
+    const { store, cluster, counts } = this.#deps;
+    const { format } = queue.fence;
+    // A node that has not joined its cluster does not know the others.
+    if (format < formatVersion && (cluster.nodes().length === 0 || listOutdatedNodes(this.#deps, format).length > 0)) {
       const extras = { headers: { "retry-after": "1" }, members: { outcome: "not-applied" } };
       throw taskProblem(
         "upgrade-in-progress",
@@ -158,7 +173,9 @@ export class Engine {
         extras,
       );
     }
-    await queue.ready.refill(this.#deps.store);
+    await queue.ready.refill(store);
+    if (!queue.isCounted && counts.isComplete)
+      await counts.current(undefined, countsWaitMilliseconds).then(queue.setUsage.bind(queue), () => undefined);
     return queue;
   }
 }

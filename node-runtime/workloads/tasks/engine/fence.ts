@@ -2,9 +2,9 @@
  * Commits the owner's changes. Each transaction compares and rewrites one key, so it applies only if nothing else has been
  * committed since the owner loaded its state. That needs no lease and no clock.
  */
-import type { Compare, Operation, Store } from "../../../store/store.ts";
+import type { Compare, Entry, Operation, Store } from "../../../store/store.ts";
 import { bulkLimits } from "../../../store/validate.ts";
-import { ledgerKey, ownerKey } from "../layout.ts";
+import { formatVersion, ledgerKey, ownerKey, parseOwnerFormat } from "../layout.ts";
 import {
   chunkKey,
   emptyLedger,
@@ -40,17 +40,20 @@ export class Fence {
   readonly #store: Store;
   readonly #nodeId: string;
   readonly #ledgers: Ledgers["byNode"];
-  /** Of the owner's key. 0 until the first commit in this format. */
+  /** Of the owner's key. 0 if there is none. */
   #ownerRevision: number;
+  /** Of the latest commit. */
+  format: number;
   /** The latest revision of the store that this node has seen. */
   revision: number;
   /** As of the load. */
   readonly counts: Ledger["counts"];
 
-  private constructor(store: Store, nodeId: string, ownerRevision: number, { byNode, sum, revision }: Ledgers) {
+  private constructor(store: Store, nodeId: string, owner: Entry | null, { byNode, sum, revision }: Ledgers) {
     this.#store = store;
     this.#nodeId = nodeId;
-    this.#ownerRevision = ownerRevision;
+    this.#ownerRevision = owner?.modRevision ?? 0;
+    this.format = parseOwnerFormat(owner);
     this.#ledgers = byNode;
     this.revision = revision;
     this.counts = sum.counts;
@@ -59,15 +62,11 @@ export class Fence {
   /** The fence covers what is read after this call. */
   static async load(store: Store, nodeId: string): Promise<Fence> {
     const owner = await store.get(ownerKey);
-    return new Fence(store, nodeId, owner?.modRevision ?? 0, await readLedgers(store));
-  }
-
-  get hasCurrentFormat(): boolean {
-    return this.#ownerRevision > 0;
+    return new Fence(store, nodeId, owner, await readLedgers(store));
   }
 
   /**
-   * A node of an earlier release does not write the owner's key, so this also checks the ledgers.
+   * A node with format 2 does not write the owner's key, so this also checks the ledgers.
    * @throws FencedError, and the store's errors
    */
   async verify(): Promise<void> {
@@ -120,10 +119,11 @@ export class Fence {
       compare.push(unchanged(ledgerKey(id), this.#ledgers.get(id)?.revision));
       put(ledgerKey(id), JSON.stringify(ledger));
     }
-    put(ownerKey, nodeId);
+    put(ownerKey, `${formatVersion} ${nodeId}`);
     const { succeeded, revision } = await this.#store.txn({ compare, then: [...writes.values()], isBulk: true });
     if (!succeeded) throw new FencedError();
     this.#ownerRevision = this.revision = revision;
+    this.format = formatVersion;
     for (const [id, ledger] of ledgers) this.#ledgers.set(id, { ledger, revision });
   }
 }

@@ -6,7 +6,7 @@ import { EventEmitter } from "node:events";
 import { Loop } from "../../../common/loop.ts";
 import type { ClusterNode } from "../../workload.ts";
 import type { NodeServices } from "../context.ts";
-import { formatVersion, ownerKey } from "../layout.ts";
+import { formatVersion, ownerKey, parseOwnerFormat } from "../layout.ts";
 
 const checkMilliseconds = 250;
 
@@ -17,12 +17,14 @@ interface Events {
   change: [];
   /** Emitted regularly while another node is the owner. */
   remote: [];
+  /** Emitted regularly while this node is the owner. */
+  local: [];
 }
 
 export class Ownership extends EventEmitter<Events> {
   readonly #deps: OwnershipDeps;
   #remote: ClusterNode | undefined;
-  #hasCurrentFormat = false;
+  #storedFormat = 0;
   #loop: Loop | undefined;
 
   constructor(deps: OwnershipDeps) {
@@ -51,12 +53,12 @@ export class Ownership extends EventEmitter<Events> {
   async #check(): Promise<void> {
     const { nodeId, store, cluster, leaderId } = this.#deps;
     const nodes = cluster.nodes().filter((node) => node.isReachable);
+    if (listOutdatedNodes(this.#deps, this.#storedFormat).length > 0)
+      this.#storedFormat = parseOwnerFormat(await store.get(ownerKey, { consistency: "stale" }));
+    const serving = listOutdatedNodes(this.#deps, this.#storedFormat);
     // This node may not have published its format version yet.
-    const outdated = nodes.filter((node) => node.nodeId !== nodeId && isOutdated(node));
-    if (outdated.length > 0) this.#hasCurrentFormat ||= (await store.get(ownerKey, { consistency: "stale" })) !== null;
-    // Until the first commit in the current format, the nodes of an earlier release keep serving.
-    const isUpgrading = outdated.length > 0 && !this.#hasCurrentFormat;
-    const candidates = isUpgrading ? outdated : nodes.filter((node) => node.isMember && !outdated.includes(node));
+    const isCurrent = (node: ClusterNode): boolean => node.nodeId === nodeId || !isOutdated(node);
+    const candidates = serving.length > 0 ? serving : nodes.filter((node) => node.isMember && isCurrent(node));
     const leader = leaderId();
     // Without a leader, this node's store gives the clearest error.
     const owner =
@@ -64,8 +66,17 @@ export class Ownership extends EventEmitter<Events> {
     const previous = this.#remote;
     this.#remote = owner?.nodeId === nodeId ? undefined : owner;
     if (this.#remote?.nodeId !== previous?.nodeId) this.emit("change");
-    if (this.#remote !== undefined) this.emit("remote");
+    this.emit(this.#remote === undefined ? "local" : "remote");
   }
+}
+
+/** Returns the other nodes of an earlier release that can read the stored format. They serve until none is left. */
+export function listOutdatedNodes(
+  { nodeId, cluster }: Pick<NodeServices, "nodeId" | "cluster">,
+  storedFormat: number,
+): ClusterNode[] {
+  const isServing = (node: ClusterNode): boolean => isOutdated(node) && (node.formatVersion ?? 0) >= storedFormat;
+  return cluster.nodes().filter((node) => node.isReachable && node.nodeId !== nodeId && isServing(node));
 }
 
 export function isOutdated(node: ClusterNode): boolean {

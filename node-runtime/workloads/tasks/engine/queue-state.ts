@@ -3,27 +3,30 @@
  * whole view is discarded.
  */
 import type { Entry, Store } from "../../../store/store.ts";
+import { type BulkOperation, readBulkOperations } from "../bulk/bulk-operation.ts";
 import {
-  claimKey,
   getClaimOrder,
-  getIndexedType,
   getTaskIdFromKey,
   listFinishedKeys,
   maintenanceKey,
-  stateKey,
-  taskKey,
+  parseIndexValue,
+  runningBulkPrefix,
+  summarize,
 } from "../layout.ts";
 import type { LogRecord } from "../ledger.ts";
 import { decodeMaintenance, type MaintenanceState, putMaintenance } from "../maintenance.ts";
 import { readQueueHeads } from "../queue-heads.ts";
-import { decodeTask, getKeyChanges, type KeyChange, type StoredTask, unchanged } from "../task-codec.ts";
+import { getKeyChanges, type KeyChange, type StoredTask, unchanged } from "../task-codec.ts";
 import { type Claim, type FinalStatus, isFinal, type TaskState, type TaskStatus } from "../task.ts";
 import { taskNotFound } from "../problems.ts";
-import type { Transition } from "../transitions.ts";
+import { deadLetter, type Transition } from "../transitions.ts";
+import { type TypeUsage, Usage } from "../types/usage.ts";
 import { ClaimLimits } from "./claim-limits.ts";
 import { type Change, Fence } from "./fence.ts";
 import { ReadyQueue } from "./ready-queue.ts";
+import { RoundReads } from "./round-reads.ts";
 import { TaskCache } from "./task-cache.ts";
+import { assertUnique, relink } from "./task-groups.ts";
 
 export interface QueueDeps {
   readonly store: Store;
@@ -34,6 +37,11 @@ export interface QueueDeps {
   readonly onCommit: (before: TaskState | null, transition: Transition, at: number) => void;
 }
 
+/** The node has not counted the tasks of each type yet. The command must not have written anything. */
+export class NotCountedError extends Error {
+  override readonly name = "NotCountedError";
+}
+
 /** Maximum characters of a reason in the log. The task stores it in full. */
 const maxReasonLength = 200;
 
@@ -42,16 +50,16 @@ export class QueueState {
   readonly ready: ReadyQueue;
   readonly limits: ClaimLimits;
   readonly counts: Record<TaskStatus, number>;
+  /** The running ones, by ID. */
+  readonly bulkOperations = new Map<string, BulkOperation>();
   /** The round's changes, in order. */
   changes: Change[] = [];
   /** Whether the round must verify the fence even if it commits. */
   needsVerification = false;
   readonly #deps: QueueDeps;
   readonly #cache = new TaskCache();
-  /** The tasks that the round has loaded or written. */
-  #tasks = new Map<string, StoredTask | null>();
-  /** The values that the round has written. Null is a deletion. */
-  readonly #written = new Map<string, string | null>();
+  #reads: RoundReads;
+  #usage: Usage | undefined;
   #maintenance: MaintenanceState | null;
   /** The change that shuts out the nodes of earlier releases, until it is staged. */
   #shutOut: Change | undefined;
@@ -68,6 +76,7 @@ export class QueueState {
     this.ready = ready;
     this.limits = limits;
     this.counts = { ...fence.counts };
+    this.#reads = new RoundReads(deps.store, limits, this.#cache);
     this.#maintenance = decodeMaintenance(maintenance);
     if (maintenance === null)
       this.#shutOut = { operations: [putMaintenance(null)], guards: [unchanged(maintenanceKey)] };
@@ -76,12 +85,35 @@ export class QueueState {
   static async load(deps: QueueDeps): Promise<QueueState> {
     const { store, nodeId } = deps;
     const fence = await Fence.load(store, nodeId);
-    const [heads, limits, maintenance] = await Promise.all([
+    const [heads, limits, maintenance, running] = await Promise.all([
       readQueueHeads(store),
       ClaimLimits.load(store),
       store.get(maintenanceKey),
+      readBulkOperations(store, runningBulkPrefix),
     ]);
-    return new QueueState(deps, fence, new ReadyQueue(heads), limits, maintenance);
+    const queue = new QueueState(deps, fence, new ReadyQueue(heads), limits, maintenance);
+    for (const operation of running) queue.bulkOperations.set(operation.id, operation);
+    return queue;
+  }
+
+  /** Loads tasks for {@link find}, and values for {@link getValue}, for the rest of the round. */
+  get reads(): RoundReads {
+    return this.#reads;
+  }
+
+  get isCounted(): boolean {
+    return this.#usage !== undefined;
+  }
+
+  /** @throws NotCountedError, after which the engine repeats the command */
+  get usage(): Usage {
+    if (this.#usage === undefined) throw new NotCountedError();
+    return this.#usage;
+  }
+
+  /** @param byType must include all commits, and the round must have no changes yet */
+  setUsage(byType: ReadonlyMap<string, TypeUsage>): void {
+    this.#usage = new Usage(byType);
   }
 
   /** Null if maintenance mode is off. */
@@ -94,28 +126,9 @@ export class QueueState {
     this.stage({ operations: [putMaintenance(state)], record });
   }
 
-  /** Makes a task available to {@link find} for the rest of the round. */
-  async loadTask(id: string): Promise<void> {
-    if (this.#tasks.has(id)) return;
-    const cached = this.#cache.take(id);
-    if (cached !== undefined) {
-      this.#tasks.set(id, cached);
-      return;
-    }
-    const { store } = this.#deps;
-    // The read outlasts its round if its command fails meanwhile, and must then not reach a later one.
-    const tasks = this.#tasks;
-    const [claim, state, task] = await Promise.all([
-      this.limits.isRunning(id) ? store.get(claimKey(id)) : null,
-      store.get(stateKey(id)),
-      store.get(taskKey(id)),
-    ]);
-    if (!tasks.has(id)) tasks.set(id, task && decodeTask(id, { claim, state, task }));
-  }
-
   /** Returns a task that the round has loaded or written, or null if it does not exist. */
   find(id: string): StoredTask | null {
-    const stored = this.#tasks.get(id);
+    const stored = this.#reads.tasks.get(id);
     if (stored === undefined) throw new Error(`task ${id} has not been loaded`);
     return stored;
   }
@@ -127,48 +140,52 @@ export class QueueState {
     return stored;
   }
 
-  /** Returns the value that the round has written to a key, null if it has deleted it, or else undefined. */
-  getWritten(key: string): string | null | undefined {
-    return this.#written.get(key);
+  /** Returns a value that the round has loaded or written, or null if the key does not exist. */
+  getValue(key: string): string | null {
+    const value = this.#reads.values.get(key);
+    if (value === undefined) throw new Error(`${key} has not been loaded`);
+    return value;
   }
 
   /**
+   * Applies a transition, and what the settings of the task's type add to it.
    * @param before null if the transition creates the task
    * @param more further writes in the same transaction, and what to do once they are committed
+   * @throws ApiProblem `conflict` if the task's unique key is in use
    */
   write(before: StoredTask | null, transition: Transition, actor: string, more: WriteExtras = {}): TaskState {
-    const { action, after, reason } = transition;
+    const { action, reason } = transition;
     const at = this.#deps.now();
+    const wanted = this.#toDeadLetter(transition, at) ?? transition.after;
+    assertUnique(this, before?.task, wanted.task);
+    const { after, operations } = this.#change(before, wanted, action === "claim");
     const { id: taskId, type, status: to } = after.task;
     const record: LogRecord = { at, actor, action, taskId, type, from: before?.task.status ?? null, to };
-    const operations = getKeyChanges(before, after, action === "claim");
     if (more.operations !== undefined) operations.push(...more.operations);
     this.stage({
       operations,
       record: reason === undefined ? record : { ...record, reason: reason.slice(0, maxReasonLength) },
       guards: before?.outdated?.guards,
       onCommit: () => {
-        this.#deps.onCommit(before, transition, at);
+        this.#deps.onCommit(before, { ...transition, after }, at);
         more.onCommit?.();
       },
     });
-    this.#replace(taskId, before, after);
+    if (to === "completed" && this.limits.getPolicy(type).deleteOnCompletion) this.remove(after, "coordinator");
     return after;
   }
 
   /** Stores a changed claim. This is not a transition, so it has no record. */
   writeClaim(before: StoredTask, claim: Claim): TaskState {
-    const after = { task: before.task, claim };
-    this.stage({ operations: getKeyChanges(before, after, true), guards: before.outdated?.guards });
-    this.#replace(before.task.id, before, after);
+    const { after, operations } = this.#change(before, { task: before.task, claim }, true);
+    this.stage({ operations, guards: before.outdated?.guards });
     return after;
   }
 
   remove(before: StoredTask, actor: string): void {
     const { id, type, status } = before.task;
     const record = this.#createRemovalRecord(actor, id, type, status);
-    this.stage({ operations: getKeyChanges(before, null), record, guards: before.outdated?.guards });
-    this.#replace(id, before, null);
+    this.stage({ operations: this.#change(before, null).operations, record, guards: before.outdated?.guards });
   }
 
   /**
@@ -176,7 +193,7 @@ export class QueueState {
    * @returns whether it was removed
    */
   removeFinished(due: Entry, status: FinalStatus, actor: string): boolean {
-    if (this.#written.has(due.key)) return false;
+    if (this.#reads.values.has(due.key)) return false;
     const id = getTaskIdFromKey(due.key);
     const keys = listFinishedKeys(due);
     if (keys === undefined) {
@@ -185,9 +202,11 @@ export class QueueState {
       this.remove(stored, actor);
       return true;
     }
-    const record = this.#createRemovalRecord(actor, id, getIndexedType(due.value), status);
+    const summary = parseIndexValue(due.value);
+    const record = this.#createRemovalRecord(actor, id, summary.type, status);
     this.stage({ operations: keys.map((key) => ({ operation: "delete", key })), record });
-    this.#tasks.set(id, null);
+    this.#reads.tasks.set(id, null);
+    this.#usage?.add(summary, status, -1);
     return true;
   }
 
@@ -197,7 +216,8 @@ export class QueueState {
     this.#shutOut = undefined;
     this.changes.push(change);
     for (const operation of change.operations)
-      if ("key" in operation) this.#written.set(operation.key, operation.operation === "put" ? operation.value : null);
+      if ("key" in operation)
+        this.#reads.values.set(operation.key, operation.operation === "put" ? operation.value : null);
     const { from, to } = change.record ?? {};
     if (from) this.counts[from] -= 1;
     if (to) this.counts[to] += 1;
@@ -205,18 +225,50 @@ export class QueueState {
 
   /** Call it once the round's changes have been committed. */
   endRound(): void {
-    for (const stored of this.#tasks.values())
+    for (const stored of this.#reads.tasks.values())
       if (stored !== null && stored.task.status !== "scheduled" && !isFinal(stored.task.status))
         this.#cache.put(stored);
-    this.#tasks = new Map<string, StoredTask | null>();
-    this.#written.clear();
+    this.#reads = new RoundReads(this.#deps.store, this.limits, this.#cache);
     this.changes = [];
     this.needsVerification = false;
   }
 
+  /** Returns null unless the last attempt has failed, and the type has a dead-letter queue. */
+  #toDeadLetter({ after }: Transition, now: number): TaskState | null {
+    const { status, type, error, deadLetter: moved } = after.task;
+    if (status !== "failed" || moved !== undefined || !["error", "claim-expired"].includes(error?.reason ?? ""))
+      return null;
+    const target = this.limits.getPolicy(type).deadLetterQueue;
+    if (target === undefined) return null;
+    const next = deadLetter(after, target, this.limits.getPolicy(target).queue?.retention, now).after;
+    return next.task.status === "pending" ? next : null;
+  }
+
+  /** Changes a task and its neighbors in memory, and returns the writes. */
+  #change<After extends TaskState | null>(
+    before: StoredTask | null,
+    wanted: After,
+    isClaimOnly = false,
+  ): { after: After; operations: KeyChange[] } {
+    const { links, neighbors, operations: groupChanges } = relink(this, before?.task, wanted?.task);
+    const after = links && wanted ? { ...wanted, task: { ...wanted.task, ...links } } : wanted;
+    const operations = getKeyChanges(before, after, isClaimOnly);
+    operations.push(...groupChanges);
+    this.#replace((before ?? after)?.task.id ?? "", before, after);
+    for (const [id, changed] of neighbors) {
+      const neighbor = this.get(id);
+      const linked = { task: { ...neighbor.task, ...changed }, claim: neighbor.claim };
+      operations.push(...getKeyChanges(neighbor, linked));
+      this.#replace(id, neighbor, linked);
+    }
+    return { after, operations };
+  }
+
   #replace(id: string, before: TaskState | null, after: TaskState | null): void {
     const { ready, limits } = this;
-    this.#tasks.set(id, after);
+    this.#reads.tasks.set(id, after);
+    if (after !== null) this.#usage?.add(summarize(after.task), after.task.status, 1);
+    if (before !== null) this.#usage?.add(summarize(before.task), before.task.status, -1);
     if (before?.task.status === "pending") ready.delete({ type: before.task.type, order: getClaimOrder(before.task) });
     if (after?.claim) limits.setRunning(id, { type: after.task.type, expiresAt: after.claim.expiresAt });
     else if (before?.claim) {

@@ -1,7 +1,7 @@
 /** The owner's index of the pending tasks. It holds only the first ones of each type, so a backlog costs no memory or time. */
 import { SortedKeys } from "../../../store/sorted-keys.ts";
 import type { Store } from "../../../store/store.ts";
-import { parseQueueKey, typeQueuePrefix } from "../layout.ts";
+import { isBlocked, parseQueueKey, typeQueuePrefix } from "../layout.ts";
 import type { QueueHead } from "../queue-heads.ts";
 
 const maxTasksPerType = 8_192;
@@ -34,6 +34,7 @@ export class ReadyQueue {
   }
 
   add({ type, order }: ReadyTask): void {
+    if (isBlocked(order)) return;
     const queue = this.#queues.get(type);
     if (queue === undefined) {
       this.#set(type, [order], true);
@@ -99,8 +100,10 @@ export class ReadyQueue {
     return undefined;
   }
 
-  #set(type: string, orders: readonly string[], isComplete: boolean): void {
-    const readThrough = isComplete ? undefined : orders.at(-1);
+  #set(type: string, read: readonly string[], isComplete: boolean): void {
+    // Blocked tasks sort last.
+    const orders = read.filter((order) => !isBlocked(order));
+    const readThrough = isComplete || orders.length < read.length ? undefined : orders.at(-1);
     const queue = { type, orders: new SortedKeys(orders), size: orders.length, readThrough, head: undefined };
     this.#queues.set(type, queue);
     this.#updateHead(queue);

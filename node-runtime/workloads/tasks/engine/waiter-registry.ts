@@ -25,6 +25,11 @@ export class WaiterRegistry<Waiter extends TypeWaiter> {
     return this.#woken.size + this.#wokenTypes.size > 0;
   }
 
+  /** Returns the most waiters that one of these types has. */
+  countLike(request: Pick<TypeWaiter, "types">): number {
+    return Math.max(...listTypes(request).map((type) => this.#byType.get(type)?.size ?? 0));
+  }
+
   /** A new waiter starts out woken. */
   add(waiter: Waiter): void {
     this.#all.add(waiter);
@@ -81,6 +86,6 @@ export class WaiterRegistry<Waiter extends TypeWaiter> {
   }
 }
 
-function listTypes({ types }: TypeWaiter): readonly string[] {
+function listTypes({ types }: Pick<TypeWaiter, "types">): readonly string[] {
   return types.length === 0 ? [anyType] : types;
 }

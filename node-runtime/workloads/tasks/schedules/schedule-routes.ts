@@ -1,4 +1,6 @@
 /** Routes for cron schedules. */
+import { missedSlotPolicies, overlapPolicies, validateCron } from "@quorumkit/schema/internal/workloads/tasks/cron.ts";
+import { maxSchedulePayloadBytes } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
@@ -7,16 +9,24 @@ import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
 import { resolveRequestedTypes } from "../allowed-types.ts";
 import type { TaskComponents } from "../index.ts";
-import { getActor, json, namePageQuery, takePage, time, typeName } from "../route-common.ts";
+import { getActor, json, namePageQuery, takePage, taskResponse, time, typeName } from "../route-common.ts";
 import { fitToLimit, parseSubmission, submissionBody } from "../submission.ts";
-import { formatTime } from "../task.ts";
+import { formatTime, taskBody } from "../task.ts";
 import { getScheduleId, type Schedule, type ScheduleSpec } from "./schedule-store.ts";
-import { getNextSlot, missedSlotPolicies, validateTiming } from "./slots.ts";
-
-/** Each slot rewrites the schedule. */
-const maxPayloadBytes = 64 * 1024;
+import { getNextSlot } from "./slots.ts";
 
 const template = submissionBody.pick({ priority: true, labels: true, timeout_seconds: true, max_attempts: true });
+
+const readOnlyFields = z.object({
+  type: z.string(),
+  name: z.string(),
+  declared: z.boolean().describe("It comes from tasks.schedules, so it can be paused and run, but not changed"),
+  next_slot: time.nullable(),
+  last_slot: time.nullable().describe("The latest slot that fired"),
+  last_task_id: z.string().nullable(),
+  last_missed_at: time.nullable().describe("When the schedule last dropped missed slots"),
+  last_skipped_slot: time.nullable().describe("The latest slot that was skipped, because it would have overlapped"),
+});
 
 const scheduleBody = template.extend({
   cron: z.string().min(1).max(200).describe("Five fields, or six with seconds first, or a name such as `@daily`"),
@@ -25,22 +35,22 @@ const scheduleBody = template.extend({
     .enum(missedSlotPolicies)
     .default("latest")
     .describe("Which slots fire after an outage: the latest, none that is over a minute late, or all of the last 100"),
-  paused: z.boolean().default(false).describe("A paused schedule has no slots"),
+  overlap: z
+    .enum(overlapPolicies)
+    .default("allow")
+    .describe("Whether a slot fires while the previous task is unfinished"),
+  paused: z.boolean().optional().describe("A paused schedule has no slots; default: as it was"),
   payload: json.optional(),
+  ...readOnlyFields.partial().shape,
 });
 
-const listedSchedule = z.object({
-  type: z.string(),
-  name: z.string(),
+const listedSchedule = readOnlyFields.extend({
   cron: z.string(),
   time_zone: z.string(),
   missed_slots: z.enum(missedSlotPolicies),
+  overlap: z.enum(overlapPolicies),
   paused: z.boolean(),
   ...template.shape,
-  next_slot: time.nullable(),
-  last_slot: time.nullable().describe("The latest slot that fired"),
-  last_task_id: z.string().nullable(),
-  last_missed_at: time.nullable().describe("When the schedule last dropped missed slots"),
 });
 
 const scheduleResponse = listedSchedule.extend({ payload: json });
@@ -56,7 +66,7 @@ const response = { 200: scheduleResponse, ...problemResponses(400, 404, 409, 503
 /** @param base `/api/v1/schedules` or `/api/schedules` */
 export function scheduleRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { schedules, now } = deps;
+  const { schedules, scheduler, now } = deps;
   app.get(
     base,
     {
@@ -93,14 +103,15 @@ export function scheduleRoutes(parent: FastifyInstance, base: string, deps: Task
       schema: {
         tags,
         summary: "Create or replace a schedule",
-        description: "Submits one task of this type in each slot, with the additional labels `schedule` and `slot`.",
+        description:
+          "Submits one task of this type in each slot, with the additional labels `schedule` and `slot`. The read-only fields of a schedule are ignored.",
         params,
         body: scheduleBody,
         response: { 200: scheduleResponse, 201: scheduleResponse, ...problemResponses(400, 409, 413, 503) },
       },
     },
     async (request, reply) => {
-      const spec = parseSchedule(request.params, request.body, deps);
+      const spec = await parseSchedule(request.params, request.body, deps);
       const { schedule, created } = await schedules.put(spec, getActor(request));
       return sendJson(reply.code(created ? 201 : 200), formatSchedule(schedule, now(), true));
     },
@@ -116,22 +127,57 @@ export function scheduleRoutes(parent: FastifyInstance, base: string, deps: Task
       return sendJson(reply, formatSchedule({ ...schedule, paused: true }, now(), true));
     },
   );
+  for (const [action, summary] of [
+    ["pause", "Pause a schedule"],
+    ["resume", "Resume a schedule"],
+  ] as const) {
+    app.post(
+      `${base}/:type/:name/${action}`,
+      { config: manage, schema: { tags, summary, params, response } },
+      async (request, reply) => {
+        const schedule = await schedules.setPaused(
+          getScheduleId(request.params),
+          action === "pause",
+          getActor(request),
+        );
+        return sendJson(reply, formatSchedule(schedule, now(), true));
+      },
+    );
+  }
+  app.post(
+    `${base}/:type/:name/run`,
+    {
+      config: manage,
+      schema: {
+        tags,
+        summary: "Submit a task of a schedule now",
+        description:
+          "Its label `slot` is `manual`. With `overlap: skip`, it is rejected while the previous task is unfinished.",
+        params,
+        response: { 201: taskResponse, ...problemResponses(400, 404, 409, 429, 503) },
+      },
+    },
+    async (request, reply) =>
+      sendJson(reply.code(201), taskBody(await scheduler.run(getScheduleId(request.params), getActor(request)), true)),
+  );
 }
 
-function parseSchedule(
+async function parseSchedule(
   { type, name }: z.output<typeof params>,
   body: z.output<typeof scheduleBody>,
-  { settings, now }: TaskComponents,
-): ScheduleSpec {
-  const { cron, time_zone: timeZone, missed_slots: missedSlots, paused, payload = jsonNull, ...task } = body;
-  const timing = { cron, timeZone, missedSlots };
+  { settings, policies, now }: TaskComponents,
+): Promise<ScheduleSpec> {
+  const { cron, time_zone: timeZone, missed_slots: missedSlots, overlap, paused, payload = jsonNull } = body;
+  const task = template.strip().parse(body);
   const hasReservedLabel = ["schedule", "slot"].some((label) => task.labels?.[label] !== undefined);
   const problem = hasReservedLabel
     ? "the schedule sets the labels `schedule` and `slot` itself"
-    : validateTiming(timing, now());
+    : validateCron(cron, timeZone, now());
   if (problem !== undefined) throw new ApiProblem("invalid-request", problem);
-  const checked = parseSubmission({ ...task, type, payload }, settings(), now());
-  return { type, name, ...timing, paused, task, payload: fitToLimit("payload", checked.payload, maxPayloadBytes) };
+  const { submission, applyPolicy } = parseSubmission({ ...task, type, payload }, settings(), now());
+  applyPolicy(await policies.read(type), now());
+  const fitted = fitToLimit("payload", submission.payload, maxSchedulePayloadBytes);
+  return { type, name, cron, timeZone, missedSlots, overlap, paused, task, payload: fitted };
 }
 
 function formatSchedule(schedule: Schedule, now: number, withPayload: boolean): JsonText {
@@ -142,12 +188,15 @@ function formatSchedule(schedule: Schedule, now: number, withPayload: boolean): 
     cron,
     time_zone: schedule.timeZone,
     missed_slots: schedule.missedSlots,
+    overlap: schedule.overlap ?? "allow",
     paused,
+    declared: schedule.isDeclared === true,
     ...task,
     next_slot: formatTime(paused ? null : (getNextSlot(schedule, schedule.progress, now) ?? null)),
     last_slot: formatTime(schedule.lastSlot),
     last_task_id: schedule.lastTaskId,
     last_missed_at: formatTime(schedule.lastMissedAt),
+    last_skipped_slot: formatTime(schedule.lastSkippedSlot ?? null),
   };
   return buildJsonObject(fields, withPayload ? { payload } : {});
 }

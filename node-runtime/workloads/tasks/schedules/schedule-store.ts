@@ -1,28 +1,40 @@
 /** Stores cron schedules. A schedule belongs to a task type, so credentials that are limited to types cannot collide. */
-import { buildJsonObject, jsonNull, type JsonText, splitJson } from "../../../common/json-text.ts";
+import { canonicalJson } from "@quorumkit/schema/internal/kit/canonical.ts";
+import type { overlapPolicies } from "@quorumkit/schema/internal/workloads/tasks/cron.ts";
+import { buildJsonObject, comparableJson, jsonNull, type JsonText, splitJson } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { TaskContext } from "../context.ts";
 import type { QueueState } from "../engine/queue-state.ts";
 import { schedulePrefix } from "../layout.ts";
+import { declaredProblem } from "../problems.ts";
 import type { SubmissionBody } from "../submission.ts";
 import type { KeyChange } from "../task-codec.ts";
+import { getShare } from "../types/shares.ts";
 import { type Progress, startProgress, type Timing } from "./slots.ts";
 
 export interface ScheduleSpec extends Timing {
   readonly type: string;
   readonly name: string;
-  readonly paused: boolean;
+  /** Default: as it was. */
+  readonly paused?: boolean | undefined;
+  /** Default: `allow`. */
+  readonly overlap?: (typeof overlapPolicies)[number];
+  /** Set if it comes from the config. */
+  readonly isDeclared?: true;
   /** The other fields of each slot's submission. */
   readonly task: Pick<SubmissionBody, "priority" | "labels" | "timeout_seconds" | "max_attempts">;
   readonly payload: JsonText;
 }
 
 export interface Schedule extends ScheduleSpec {
+  readonly paused: boolean;
   readonly progress: Progress;
   readonly lastSlot: number | null;
   readonly lastTaskId: string | null;
   /** When it last dropped missed slots. */
   readonly lastMissedAt: number | null;
+  /** The latest slot that did not fire because the previous task was unfinished. */
+  readonly lastSkippedSlot?: number;
 }
 
 /** The owner lists their keys at every check. */
@@ -50,68 +62,102 @@ export class ScheduleStore {
     return requireSchedule(id, await this.find(id));
   }
 
-  /** Reads a schedule for a command of the engine, and returns a function that gets its current state. */
-  async load(queue: QueueState, id: string): Promise<() => Schedule | null> {
-    const stored = await this.find(id);
-    return () => {
-      const written = queue.getWritten(schedulePrefix + id);
-      return written === undefined ? stored : decode(written);
-    };
+  /** Makes a schedule available to the rest of a round. */
+  async load(queue: QueueState, id: string): Promise<void> {
+    await queue.reads.loadValue(schedulePrefix + id);
   }
 
-  /** Creates or replaces a schedule. A new timing applies from now on; otherwise a due slot stays due. */
+  getLoaded(queue: QueueState, id: string): Schedule | null {
+    return decode(queue.getValue(schedulePrefix + id));
+  }
+
+  /**
+   * Creates or replaces a schedule for a client.
+   * @throws ApiProblem `conflict`, `declared`
+   */
   put(spec: ScheduleSpec, actor: string): Promise<{ schedule: Schedule; created: boolean }> {
+    const id = getScheduleId(spec);
     return this.#deps.engine.runCommand(async (queue) => {
-      const getCurrent = await this.load(queue, getScheduleId(spec));
-      if (getCurrent() === null && (await this.list()).size >= maxSchedules)
-        throw new ApiProblem("conflict", `the cluster has ${maxSchedules} schedules, which is the limit; delete some`);
+      await this.load(queue, id);
+      if (this.getLoaded(queue, id) === null) assertRoom(spec.type, [...(await this.list()).keys()]);
       return () => {
-        const current = getCurrent();
-        const now = this.#deps.now();
-        const old = current ?? {
-          ...spec,
-          progress: startProgress(now),
-          lastSlot: null,
-          lastTaskId: null,
-          lastMissedAt: null,
-        };
-        const isRetimed = old.cron !== spec.cron || old.timeZone !== spec.timeZone || old.paused;
-        const schedule = { ...old, ...spec, progress: isRetimed ? { ...old.progress, cursor: now } : old.progress };
-        this.#stage(queue, putSchedule(schedule), spec, actor);
-        return { schedule, created: current === null };
+        const current = this.getLoaded(queue, id);
+        if (current?.isDeclared && !hasSameSpec(current, spec)) throw declaredProblem(`schedule ${id}`, "schedules");
+        return { schedule: this.set(queue, spec, actor), created: current === null };
       };
     });
   }
 
   /** @throws ApiProblem `not-found` */
+  setPaused(id: string, paused: boolean, actor: string): Promise<Schedule> {
+    return this.#change(id, (queue, current) => this.set(queue, { ...current, paused }, actor));
+  }
+
+  /** @throws ApiProblem `not-found`, `declared` */
   delete(id: string, actor: string): Promise<Schedule> {
-    return this.#deps.engine.runCommand(async (queue) => {
-      const getCurrent = await this.load(queue, id);
-      return () => {
-        const schedule = requireSchedule(id, getCurrent());
-        this.#stage(queue, { operation: "delete", key: schedulePrefix + id }, schedule, actor);
-        return schedule;
-      };
+    return this.#change(id, (queue, current) => {
+      if (current.isDeclared) throw declaredProblem(`schedule ${id}`, "schedules");
+      this.remove(queue, id, actor);
+      return current;
     });
   }
 
-  #stage(queue: QueueState, change: KeyChange, { type, name }: ScheduleSpec, actor: string): void {
+  /** Stores a loaded schedule, unless it is unchanged. A new timing applies from now on; otherwise a due slot stays due. */
+  set(queue: QueueState, spec: ScheduleSpec, actor: string): Schedule {
+    const id = getScheduleId(spec);
+    const current = this.getLoaded(queue, id);
+    const now = this.#deps.now();
+    const unused = {
+      paused: false,
+      progress: startProgress(now),
+      lastSlot: null,
+      lastTaskId: null,
+      lastMissedAt: null,
+    };
+    const old = current ?? { ...spec, ...unused };
+    const isRetimed = old.cron !== spec.cron || old.timeZone !== spec.timeZone || old.paused;
+    const progress = isRetimed ? { ...old.progress, cursor: now } : old.progress;
+    const schedule = { ...old, ...spec, paused: spec.paused ?? old.paused, progress };
+    const isSame = current?.paused === schedule.paused && current.isDeclared === schedule.isDeclared;
+    if (isSame && hasSameSpec(current, spec)) return current;
+    this.#stage(queue, putSchedule(schedule), id, actor);
+    return schedule;
+  }
+
+  remove(queue: QueueState, id: string, actor: string): void {
+    this.#stage(queue, { operation: "delete", key: schedulePrefix + id }, id, actor);
+  }
+
+  #change(id: string, apply: (queue: QueueState, current: Schedule) => Schedule): Promise<Schedule> {
+    return this.#deps.engine.runCommand(async (queue) => {
+      await this.load(queue, id);
+      return () => apply(queue, requireSchedule(id, this.getLoaded(queue, id)));
+    });
+  }
+
+  #stage(queue: QueueState, change: KeyChange, id: string, actor: string): void {
+    const [type = "", reason = ""] = id.split("/");
     const action = change.operation === "put" ? "schedule-set" : "schedule-delete";
-    const record = {
-      at: this.#deps.now(),
-      actor,
-      action,
-      taskId: null,
-      type,
-      from: null,
-      to: null,
-      reason: name,
-    } as const;
+    const record = { at: this.#deps.now(), actor, action, taskId: null, type, from: null, to: null, reason } as const;
     queue.stage({ operations: [change], record });
   }
 }
 
-function requireSchedule(id: string, schedule: Schedule | null): Schedule {
+/** @param ids of all schedules */
+function assertRoom(type: string, ids: readonly string[]): void {
+  const own = ids.filter((id) => id.startsWith(`${type}/`)).length;
+  if (ids.length < maxSchedules && own < getShare(maxSchedules - ids.length, own)) return;
+  const detail = `type ${type} has ${own} of the cluster's ${ids.length} schedules, which is its share of the limit of ${maxSchedules}`;
+  throw new ApiProblem("conflict", `${detail}; delete some`);
+}
+
+function hasSameSpec(left: ScheduleSpec, right: ScheduleSpec): boolean {
+  const describe = ({ cron, timeZone, missedSlots, overlap = "allow", task, payload }: ScheduleSpec): string =>
+    canonicalJson([cron, timeZone, missedSlots, overlap, task, comparableJson(payload)]);
+  return describe(left) === describe(right);
+}
+
+export function requireSchedule(id: string, schedule: Schedule | null): Schedule {
   if (schedule === null) throw new ApiProblem("not-found", `there is no schedule ${id}`);
   return schedule;
 }

@@ -2,13 +2,15 @@
 import { setImmediate } from "node:timers/promises";
 import { getErrorMessage } from "@quorumkit/schema/internal/kit/error-message.ts";
 import { logFirstFailure, Loop } from "../../../common/loop.ts";
+import { ApiProblem } from "../../../http/problem.ts";
 import type { TaskContext } from "../context.ts";
 import type { QueueState } from "../engine/queue-state.ts";
-import { parseSubmission } from "../submission.ts";
+import { schedulePrefix } from "../layout.ts";
+import { type Draft, parseSubmission } from "../submission.ts";
 import type { Submitter } from "../submitter.ts";
-import { deriveId, formatTime } from "../task.ts";
-import { submit, type Submission } from "../transitions.ts";
-import { getScheduleId, putSchedule, type Schedule, type ScheduleStore } from "./schedule-store.ts";
+import { deriveId, formatTime, isActive, type TaskState } from "../task.ts";
+import type { Transition } from "../transitions.ts";
+import { getScheduleId, putSchedule, requireSchedule, type Schedule, type ScheduleStore } from "./schedule-store.ts";
 import { getNextSlot, planStep } from "./slots.ts";
 
 interface SchedulerDeps extends TaskContext {
@@ -79,6 +81,40 @@ export class Scheduler {
     return errors.includes(null) ? 20 : next - now();
   }
 
+  /**
+   * Submits a task of a schedule now, even if the schedule is paused. Its slots are not affected.
+   * @throws ApiProblem `not-found`, `queue-full`, `maintenance`; `conflict` if it must not overlap its previous task
+   */
+  run(id: string, actor: string): Promise<TaskState> {
+    const { engine, schedules, submitter } = this.#deps;
+    return engine.runCommand(async (queue) => {
+      await this.#load(queue, id);
+      return () => {
+        const schedule = requireSchedule(id, schedules.getLoaded(queue, id));
+        if (wouldOverlap(queue, schedule))
+          throw new ApiProblem(
+            "conflict",
+            `schedule ${id} skips overlaps, and its task ${schedule.lastTaskId} is unfinished`,
+          );
+        return this.#submit(queue, schedule, submitter.prepare(queue, this.#createDraft(schedule, "manual")), actor);
+      };
+    });
+  }
+
+  async #load(queue: QueueState, id: string): Promise<Schedule | null> {
+    const { schedules } = this.#deps;
+    await schedules.load(queue, id);
+    const schedule = schedules.getLoaded(queue, id);
+    if (typeof schedule?.lastTaskId === "string") await queue.reads.loadTask(schedule.lastTaskId);
+    return schedule;
+  }
+
+  #submit(queue: QueueState, schedule: Schedule, transition: Transition, actor: string): TaskState {
+    this.#deps.submitter.admit(queue, [transition]);
+    const operations = [putSchedule({ ...schedule, lastTaskId: transition.after.task.id })];
+    return queue.write(null, transition, actor, { operations });
+  }
+
   async #plan(id: string, revision: number): Promise<Plan> {
     const since = this.#deps.now();
     const known = this.#plans.get(id);
@@ -100,46 +136,50 @@ export class Scheduler {
 
   /** The command's result is the schedule, if the step has dropped slots. */
   async #prepareStep(queue: QueueState, id: string, since: number): Promise<() => Schedule | undefined> {
-    const { schedules, submitter, now } = this.#deps;
-    const getCurrent = await schedules.load(queue, id);
-    const schedule = getCurrent();
+    const { submitter, now } = this.#deps;
+    const schedule = await this.#load(queue, id);
     if (schedule === null || schedule.paused) return () => undefined;
+    const loaded = queue.getValue(schedulePrefix + id);
     // Catching up is expensive, and would be repeated at each check while the queue is full.
-    submitter.assertCapacity(queue, 1);
+    if (!wouldOverlap(queue, schedule))
+      submitter.admit(queue, [submitter.prepare(queue, this.#createDraft(schedule, ""))]);
     const step = planStep(schedule, schedule.progress, since, now());
     if (step === undefined) return () => undefined;
     const { slot, dropsSlots, progress } = step;
     // A slot has the same ID after a restore, so a worker that deduplicates by task ID runs it only once.
     const task = slot === undefined ? undefined : { slot, id: deriveId(slot, getScheduleId(schedule)) };
-    if (task !== undefined) await queue.loadTask(task.id);
+    if (task !== undefined) await queue.reads.loadTask(task.id);
     return () => {
       // The next check reads it again.
-      if (getCurrent() !== schedule || queue.maintenance !== null) return undefined;
+      if (queue.getValue(schedulePrefix + id) !== loaded || queue.maintenance !== null) return undefined;
       const advanced = { ...schedule, progress, ...(dropsSlots && { lastMissedAt: now() }) };
       if (task === undefined || queue.find(task.id) !== null) queue.stage({ operations: [putSchedule(advanced)] });
+      else if (wouldOverlap(queue, schedule))
+        queue.stage({ operations: [putSchedule({ ...advanced, lastSkippedSlot: task.slot })] });
       else {
-        submitter.assertCapacity(queue, 1);
-        const transition = submit(task.id, this.#createSubmission(schedule, task.slot), now());
-        const operations = [putSchedule({ ...advanced, lastSlot: task.slot, lastTaskId: task.id })];
-        queue.write(null, transition, `schedule ${schedule.name}`, { operations });
+        const transition = submitter.prepare(queue, this.#createDraft(schedule, formatTime(task.slot) ?? ""), task.id);
+        this.#submit(queue, { ...advanced, lastSlot: task.slot }, transition, `schedule ${schedule.name}`);
       }
       return dropsSlots ? schedule : undefined;
     };
   }
 
   /** The schedule was valid when it was stored, so limits that have been lowered since then do not stop it. */
-  #createSubmission({ type, name, task, payload }: Schedule, slot: number): Submission {
+  #createDraft({ type, name, task, payload }: Schedule, slot: string): Draft {
     const { settings, now } = this.#deps;
     const { priority, max_attempts: maxAttempts, ...fields } = task;
-    const labels = { ...task.labels, schedule: name, slot: formatTime(slot) ?? "" };
-    const defaults = parseSubmission({ ...fields, type, labels }, settings(), now());
+    const labels = { ...task.labels, schedule: name, slot };
+    const { submission, applyPolicy } = parseSubmission({ ...fields, type, labels }, settings(), now());
     return {
-      ...defaults,
-      payload,
-      priority: priority ?? defaults.priority,
-      maxAttempts: maxAttempts ?? defaults.maxAttempts,
+      submission: { ...submission, payload, priority: priority ?? submission.priority },
+      applyPolicy: maxAttempts === undefined ? applyPolicy : () => ({ maxAttempts }),
     };
   }
+}
+
+function wouldOverlap(queue: QueueState, { overlap, lastTaskId }: Schedule): boolean {
+  const previous = overlap === "skip" && lastTaskId !== null ? queue.find(lastTaskId) : null;
+  return previous !== null && isActive(previous.task);
 }
 
 function describeError(id: string, error: unknown): string {

@@ -1,7 +1,9 @@
 /** Decides which slots of a cron schedule fire. Pure. */
-import { getOffsets, parseCron, type SlotFinder } from "./cron.ts";
-
-export const missedSlotPolicies = ["latest", "skip", "all"] as const;
+import {
+  type missedSlotPolicies,
+  parseCron,
+  type SlotFinder,
+} from "@quorumkit/schema/internal/workloads/tasks/cron.ts";
 
 export interface Timing {
   readonly cron: string;
@@ -36,22 +38,6 @@ const maxLatenessMilliseconds = 60_000;
 const maxCatchUp = 100;
 
 const maxClosedPeriods = 8;
-
-/** Returns why the timing is not valid, or undefined. */
-export function validateTiming(timing: Timing, now: number): string | undefined {
-  try {
-    getOffsets(timing.timeZone);
-  } catch {
-    return `time_zone must be an IANA name such as Europe/Berlin, got ${JSON.stringify(timing.timeZone)}`;
-  }
-  // croner would take it for a date.
-  if (timing.cron.includes(":")) return "cron must be a cron expression; use not_before for a single task";
-  try {
-    return createSlotFinder(timing, [])(now) === undefined ? "cron matches no future time" : undefined;
-  } catch (error) {
-    return `cron is not valid: ${error instanceof Error ? error.message.replace(/^CronPattern: /, "") : String(error)}`;
-  }
-}
 
 export function startProgress(now: number): Progress {
   return { cursor: now, closed: [[0, now]] };

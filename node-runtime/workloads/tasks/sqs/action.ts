@@ -1,10 +1,13 @@
 /** What the SQS actions share: their definition, their input and their queue. */
+import { queueNamePattern } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import type { FastifyContextConfig, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
 import { getClientOrigin } from "../../../http/client-origin.ts";
+import { createClientSignal } from "../../../http/deadlines.ts";
 import { resolveRequestedTypes } from "../allowed-types.ts";
+import type { BulkOperation } from "../bulk/bulk-operation.ts";
 import type { TaskComponents } from "../index.ts";
-import type { QueuePolicy } from "../types/type-policies.ts";
+import { getRedrivePolicy, type QueuePolicy, type TypePolicy } from "../types/type-policy.ts";
 import { invalidParameter, sqsError } from "./errors.ts";
 
 export interface Call {
@@ -16,6 +19,19 @@ export interface Call {
 export interface Action {
   readonly config: FastifyContextConfig;
   readonly run: (call: Call, input: unknown) => Promise<object>;
+}
+
+export const manage = { permission: "tasks:manage" };
+/** Its duration depends on the number of messages. */
+export const manageMessages = { ...manage, untimed: true };
+
+/** The AWS CLI and boto3 repeat a request after 60 s. */
+const maxOperationWaitMilliseconds = 45_000;
+
+/** Waits for a bulk operation, but lets a long one continue in the background. */
+export function waitForOperation({ deps, reply }: Call, id: string): Promise<BulkOperation> {
+  const signals = [createClientSignal(reply), AbortSignal.timeout(maxOperationWaitMilliseconds)];
+  return deps.bulk.wait(id, AbortSignal.any(signals));
 }
 
 export function defineAction<Shape extends z.ZodRawShape>(
@@ -41,8 +57,6 @@ export function missingParameter(name: string): Error {
   return sqsError("MissingRequiredParameterException", `The request must contain the parameter ${name}.`);
 }
 
-export const queueNamePattern = /^[A-Za-z0-9_-]{1,80}$/;
-
 /** A cluster has neither accounts nor AWS regions. Those in a request's URLs and ARNs are ignored. */
 export const accountId = "000000000000";
 
@@ -54,22 +68,27 @@ export function formatQueueArn(name: string): string {
   return `arn:aws:sqs:us-east-1:${accountId}:${name}`;
 }
 
-/** Returns undefined if it is not the ARN of a standard queue. */
+/** Returns undefined if it is not the ARN of a queue. */
 export function parseQueueArn(arn: string): string | undefined {
-  return /^arn:[^:]+:sqs:[^:]*:[^:]*:([A-Za-z0-9_-]{1,80})$/.exec(arn)?.[1];
+  return /^arn:[^:]+:sqs:[^:]*:[^:]*:([^:]+)$/.exec(arn)?.[1];
 }
 
 export interface Queue extends QueuePolicy {
   /** The task type. */
   readonly name: string;
+  readonly isDeadLetterQueue: boolean;
+}
+
+export function toQueue(name: string, policy: TypePolicy): Queue | undefined {
+  const { queue, isDeadLetterQueue = false } = policy;
+  return queue && { ...queue, name, isDeadLetterQueue, redrive: getRedrivePolicy(policy) };
 }
 
 /** @throws ApiProblem `forbidden` if the credential may not use the type, whether or not the queue exists */
 export async function findQueue({ deps, request }: Call, name: string): Promise<Queue | undefined> {
   if (!queueNamePattern.test(name)) return undefined;
   resolveRequestedTypes(request, [name]);
-  const { queue } = await deps.policies.read(name);
-  return queue && { ...queue, name };
+  return toQueue(name, await deps.policies.read(name));
 }
 
 /** @param url a queue's URL or name */

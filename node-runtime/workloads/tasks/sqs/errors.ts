@@ -25,6 +25,7 @@ const errors = {
   MessageNotInflight: { code: `${service}MessageNotInflight` },
   MissingAuthenticationToken: { status: 403 },
   MissingRequiredParameterException: { code: "MissingParameter" },
+  QueueDeletedRecently: { code: `${service}QueueDeletedRecently` },
   QueueDoesNotExist: { code: `${service}NonExistentQueue` },
   QueueNameExists: { code: "QueueAlreadyExists" },
   ReceiptHandleIsInvalid: { status: 404 },
@@ -64,13 +65,15 @@ const namesByStatus: Partial<Record<number, ErrorName>> = {
   500: "InternalFailure",
 };
 
+const namesByCode: Partial<Record<string, ErrorName>> = { declared: "UnsupportedOperation" };
+
 export function describeError(problem: ApiProblem): {
   name: ErrorName;
   code: string;
   status: number;
 } {
   const { statusCode } = problem;
-  const given = problem instanceof SignatureProblem ? problem.awsCode : problem.code;
+  const given = problem instanceof SignatureProblem ? problem.awsCode : (namesByCode[problem.code] ?? problem.code);
   const fallback =
     namesByStatus[statusCode] ?? (statusCode < 500 ? "InvalidParameterValueException" : "ServiceUnavailable");
   const name = Object.hasOwn(errors, given) ? (given as ErrorName) : fallback;

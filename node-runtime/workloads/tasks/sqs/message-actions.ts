@@ -1,15 +1,18 @@
 /** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
+import { isFifoName } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import * as z from "zod";
 import { getRemoteHold } from "../../request-forwarder.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { hasCode } from "../problems.ts";
 import { getActor, toMilliseconds } from "../route-common.ts";
+import type { TaskState } from "../task.ts";
 import { acknowledge } from "../transitions.ts";
 import { accountId, type Action, type Call, defineAction, getQueue, parseInput, type Queue } from "./action.ts";
 import { describeError, invalidParameter, sqsError } from "./errors.ts";
 import {
   formatMessage,
+  getSequenceNumber,
   type MessageInput,
   messageShape,
   type ParsedMessage,
@@ -35,9 +38,9 @@ const visibilityChange = deletion.extend({ VisibilityTimeout });
 
 export const messageActions: Readonly<Record<string, Action>> = {
   SendMessage: defineAction(send, { QueueUrl, ...messageShape }, async (call, input) => {
-    const { submission, checksums } = toMessage(call, await getQueue(call, input.QueueUrl), input);
-    const { state } = await call.deps.submitter.submit(submission, getActor(call.request));
-    return { MessageId: state.task.id, ...checksums };
+    const { draft, checksums } = toMessage(call, await getQueue(call, input.QueueUrl), input);
+    const { state } = await call.deps.submitter.submit(draft, getActor(call.request));
+    return { ...identify(state), ...checksums };
   }),
   SendMessageBatch: defineAction(send, { QueueUrl, Entries }, async (call, input) => {
     const queue = await getQueue(call, input.QueueUrl);
@@ -51,12 +54,12 @@ export const messageActions: Readonly<Record<string, Action>> = {
         `Batch requests cannot be longer than ${maxBatchBytes} bytes. You have sent ${total} bytes.`,
       );
     const submitted = await call.deps.submitter.submitAll(
-      valid.map(({ submission }) => submission),
+      valid.map(({ draft }) => draft),
       getActor(call.request),
     );
     const Successful = valid.map(({ Id, checksums }, index) => ({
       Id,
-      MessageId: submitted[index]?.state.task.id,
+      ...(submitted[index] && identify(submitted[index].state)),
       ...checksums,
     }));
     return { Successful, Failed };
@@ -85,6 +88,9 @@ export const messageActions: Readonly<Record<string, Action>> = {
           wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait) - call.reply.elapsedTime,
           // Otherwise one response could contain a message twice.
           lease: Math.max(lease, 1_000),
+          takesGroups: isFifoName(queue.name),
+          // A new queue with the same name is a different one.
+          isCurrent: ({ limits }) => limits.getPolicy(queue.name).queue?.createdAt === queue.createdAt,
           signal: request.signal,
           hold: getRemoteHold(call.reply),
         });
@@ -149,6 +155,10 @@ async function runBatch<Result extends object>(
   return { Successful: outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : [])), Failed };
 }
 
+function identify({ task }: TaskState): object {
+  return { MessageId: task.id, SequenceNumber: getSequenceNumber(task) };
+}
+
 function toMessage({ deps, request }: Call, queue: Queue, input: MessageInput): ParsedMessage {
   const { priorities, maxPayloadBytes } = deps.settings();
   const limited = { ...queue, maxBytes: Math.min(queue.maxBytes, maxPayloadBytes) };
@@ -188,7 +198,7 @@ async function changeVisibility(call: Call, queue: Queue, entry: z.output<typeof
   try {
     await (lease === 0 ? makeVisible(call, id, token) : service.heartbeat(id, token, lease));
   } catch (error) {
-    if (!hasCode(error, "not-found") && !hasCode(error, "fencing-token-stale")) throw error;
+    if (!hasCode(error, "not-found", "fencing-token-stale")) throw error;
     throw state.task.status === "pending"
       ? sqsError("MessageNotInflight", "The message is not in flight.")
       : messageUnavailable();

@@ -1,11 +1,11 @@
 /** Validates SQS messages, and converts between them and tasks. Pure. */
 import { createHash, hash } from "node:crypto";
+import { isFifoName } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import * as z from "zod";
 import { toJsonText } from "../../../common/json-text.ts";
-import type { TaskState } from "../task.ts";
-import { getEnqueueTime, type Task } from "../task.ts";
-import type { Submission } from "../transitions.ts";
-import { accountId, formatQueueArn, missingParameter, parseInput, type Queue } from "./action.ts";
+import type { Draft } from "../submission.ts";
+import { getEnqueueTime, type Task, type TaskState } from "../task.ts";
+import { accountId, formatQueueArn, missingParameter, parseInput, type Queue, queueDoesNotExist } from "./action.ts";
 import { invalidParameter, sqsError } from "./errors.ts";
 
 const attribute = z.object({
@@ -20,18 +20,18 @@ type Attributes = Readonly<Record<string, Attribute>>;
 /** Not `z.record`, which drops an attribute named `__proto__`. */
 const attributeMap = z.custom<object>((value) => typeof value === "object" && value !== null && !Array.isArray(value));
 
+const token = z
+  .string()
+  .regex(/^[!-~]{1,128}$/)
+  .optional();
+
 export const messageShape = {
   MessageBody: z.string(),
   DelaySeconds: z.int().min(0).max(900).optional(),
   MessageAttributes: attributeMap.default({}),
   MessageSystemAttributes: z.strictObject({ AWSTraceHeader: attribute.optional() }).default({}),
-  MessageGroupId: z
-    .string()
-    .regex(/^[!-~]{1,128}$/)
-    .optional(),
-  MessageDeduplicationId: z
-    .undefined("The request includes a parameter that is not valid for this queue type")
-    .optional(),
+  MessageGroupId: token,
+  MessageDeduplicationId: token,
 };
 
 export type MessageInput = z.output<z.ZodObject<typeof messageShape>>;
@@ -42,6 +42,7 @@ interface Payload {
   readonly attributes?: Attributes;
   readonly trace_header?: string | undefined;
   readonly group_id?: string | undefined;
+  readonly deduplication_id?: string | undefined;
 }
 
 /** SQS redelivers a message until its retention ends or a redrive policy moves it. */
@@ -51,7 +52,7 @@ const unlimitedAttempts = 2 ** 31 - 1;
 const invalidCharacter = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
 export interface ParsedMessage {
-  readonly submission: Submission;
+  readonly draft: Draft;
   /** As SQS counts them. */
   readonly bytes: number;
   readonly checksums: Readonly<Record<string, string | undefined>>;
@@ -84,14 +85,16 @@ export function parseMessage(
     );
   if (trace !== undefined && (trace.DataType !== "String" || getValueBytes(trace).length > 1024))
     throw invalidParameter("The message system attribute AWSTraceHeader must be a String of at most 1024 bytes.");
+  const deduplicationId = getDeduplicationId(input, queue);
   const payload: Payload = {
     body,
     ...(entries.length > 0 && { attributes }),
     trace_header: trace?.StringValue,
     group_id: input.MessageGroupId,
+    deduplication_id: deduplicationId,
   };
   const delay = input.DelaySeconds === undefined ? queue.delay : input.DelaySeconds * 1000;
-  return {
+  const draft: Draft = {
     submission: {
       type: queue.name,
       payload: toJsonText(payload),
@@ -100,10 +103,20 @@ export function parseMessage(
       idempotency: null,
       timeout: null,
       notBefore: delay === 0 ? null : now + delay,
-      deadline: now + queue.retention,
+      deadline: null,
       maxAttempts: unlimitedAttempts,
       message: { sender },
+      orderKey: isFifoName(queue.name) ? input.MessageGroupId : undefined,
     },
+    // The queue may have been changed or deleted since it was read.
+    applyPolicy: (policy, at) => {
+      if (policy.queue === undefined) throw queueDoesNotExist();
+      return { deadline: at + policy.queue.retention };
+    },
+    deduplicationId: deduplicationId && `${queue.name} ${queue.createdAt} ${deduplicationId}`,
+  };
+  return {
+    draft,
     bytes,
     checksums: {
       MD5OfMessageBody: hash("md5", body),
@@ -111,6 +124,30 @@ export function parseMessage(
       MD5OfMessageSystemAttributes: computeChecksum(system),
     },
   };
+}
+
+/** Also checks the other parameters that depend on the kind of the queue. Undefined for a standard queue. */
+function getDeduplicationId(input: MessageInput, queue: Queue): string | undefined {
+  const { MessageDeduplicationId: id, DelaySeconds = 0 } = input;
+  const notValid = (name: string): Error =>
+    invalidParameter(
+      `Value for parameter ${name} is invalid. Reason: The request includes a parameter that is not valid for this queue type`,
+    );
+  if (!isFifoName(queue.name)) {
+    if (id !== undefined) throw notValid("MessageDeduplicationId");
+    return undefined;
+  }
+  if (input.MessageGroupId === undefined) throw missingParameter("MessageGroupId");
+  if (DelaySeconds > 0) throw notValid("DelaySeconds");
+  if (id !== undefined || queue.contentBasedDeduplication) return id ?? hash("sha256", input.MessageBody);
+  throw invalidParameter(
+    "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly",
+  );
+}
+
+/** Returns the time and the counter of a FIFO message's ID as a number. */
+export function getSequenceNumber({ id, orderKey }: Task): string | undefined {
+  return orderKey && BigInt(`0x${id.slice(0, 18).replaceAll("-", "")}`).toString();
 }
 
 function assertCharacters(text: string, subject: string): void {
@@ -179,7 +216,7 @@ export function formatMessage(
   wanted: { system: readonly string[]; user: readonly string[] },
 ): object {
   const { task } = state;
-  const { body, attributes = {}, trace_header, group_id } = readPayload(task);
+  const { body, attributes = {}, trace_header, group_id = task.orderKey, deduplication_id } = readPayload(task);
   const system = Object.entries({
     SenderId: task.message?.sender ?? accountId,
     SentTimestamp: String(getEnqueueTime(task)),
@@ -187,6 +224,8 @@ export function formatMessage(
     ApproximateFirstReceiveTimestamp: String(task.message?.firstClaimedAt ?? task.startedAt),
     AWSTraceHeader: trace_header,
     MessageGroupId: group_id,
+    MessageDeduplicationId: deduplication_id,
+    SequenceNumber: getSequenceNumber(task),
     DeadLetterQueueSourceArn: task.deadLetter && formatQueueArn(task.deadLetter.source),
   }).filter(([name, value]) => value !== undefined && (wanted.system.includes("All") || wanted.system.includes(name)));
   const user = Object.entries(attributes).filter(([name]) => wanted.user.some((pattern) => matchesName(pattern, name)));

@@ -1,16 +1,15 @@
 /** The SQS actions on queues. A queue is a task type whose policy has a `queue` part. */
-import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
+import { isFifoName, queueNamePattern } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import * as z from "zod";
 import { anyPermission } from "../../../http/access/permissions.ts";
-import { createClientSignal } from "../../../http/deadlines.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { getAllowedTypes } from "../allowed-types.ts";
-import { changeAll } from "../bulk-changes.ts";
+import { openStatuses } from "../bulk/bulk-actions.ts";
+import type { BulkRequest } from "../bulk/bulk-operation.ts";
 import { getActor, takePage } from "../route-common.ts";
-import { getEnqueueTime, type Task } from "../task.ts";
-import { changeDeadline, redrive } from "../transitions.ts";
-import type { QueuePolicy } from "../types/type-policies.ts";
+import { isOfType } from "../task.ts";
+import { createQueuePolicy, type QueuePolicy } from "../types/type-policy.ts";
 import {
   type Action,
   type Call,
@@ -18,17 +17,15 @@ import {
   findQueue,
   formatQueueUrl,
   getQueue,
-  parseQueueArn,
+  manage,
+  manageMessages,
   type Queue,
   queueDoesNotExist,
-  queueNamePattern,
+  toQueue,
+  waitForOperation,
 } from "./action.ts";
 import { invalidParameter, sqsError } from "./errors.ts";
-import { createQueuePolicy, fifoMessage, formatAttributes, parseAttributes } from "./queue-attributes.ts";
-
-const manage = { permission: "tasks:manage" };
-/** Its duration depends on the number of messages. */
-const manageMessages = { ...manage, untimed: true };
+import { formatAttributes, parseAttributes } from "./queue-attributes.ts";
 
 const QueueUrl = z.string();
 const strings = z.record(z.string(), z.string());
@@ -49,22 +46,30 @@ export const queueActions: Readonly<Record<string, Action>> = {
     manage,
     { QueueName: z.string(), Attributes: strings.default({}), tags: tags.default({}) },
     async (call, { QueueName: name, Attributes, tags }) => {
-      if (name.endsWith(".fifo")) throw sqsError("UnsupportedOperation", fifoMessage);
       if (!queueNamePattern.test(name))
         throw invalidParameter("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length");
+      if (isFifoName(name) && Attributes["FifoQueue"] === undefined)
+        throw invalidParameter("A queue name can end in .fifo only if the attribute FifoQueue is true.");
       const { deps, request } = call;
       await findQueue(call, name);
       const attributes = await parseAttributes(call, name, Attributes);
-      await deps.policies.update(name, getActor(request), (policy) => {
-        const { queue = { ...createQueuePolicy(deps.settings(), deps.now()), ...attributes, tags: checkTags(tags) } } =
-          policy;
-        if (
-          Object.entries(attributes).every(([field, value]) =>
-            isDeepStrictEqual(queue[field as keyof QueuePolicy], value),
-          )
-        )
-          return { ...policy, queue };
-        throw sqsError("QueueNameExists", "A queue already exists with the same name and different attributes.");
+      const created = {
+        ...createQueuePolicy(deps.settings().maxPayloadBytes, deps.now()),
+        ...attributes,
+        tags: checkTags(tags),
+      };
+      await deps.engine.run((state) => {
+        if ([...state.bulkOperations.values()].some(({ deletesQueue, types }) => deletesQueue && types.includes(name)))
+          throw sqsError(
+            "QueueDeletedRecently",
+            "The messages of the deleted queue are still being removed; try again later.",
+          );
+        deps.policies.change(state, name, getActor(request), (policy) => {
+          const existing = toQueue(name, policy);
+          if (existing === undefined) return { ...policy, queue: created };
+          if (isDeepStrictEqual(comparable({ ...existing, ...attributes }), comparable(existing))) return policy;
+          throw sqsError("QueueNameExists", "A queue already exists with the same name and different attributes.");
+        });
       });
       return { QueueUrl: formatQueueUrl(request, name) };
     },
@@ -93,8 +98,14 @@ export const queueActions: Readonly<Record<string, Action>> = {
   SetQueueAttributes: defineAction(manageMessages, { QueueUrl, Attributes: strings }, async (call, input) => {
     const { name } = await getQueue(call, input.QueueUrl);
     const attributes = await parseAttributes(call, name, input.Attributes);
-    await updateQueue(call, name, (queue) => ({ ...queue, ...attributes, modifiedAt: call.deps.now() }));
-    if (attributes.retention !== undefined) await applyRetention(call, name, attributes.retention);
+    await call.deps.policies.update(name, getActor(call.request), (policy) => {
+      if (policy.queue === undefined) throw queueDoesNotExist();
+      // A redrive policy, even an empty one, replaces the type's dead-letter queue.
+      const deadLetterQueue = "redrive" in attributes ? undefined : policy.deadLetterQueue;
+      return { ...policy, deadLetterQueue, queue: { ...policy.queue, ...attributes, modifiedAt: call.deps.now() } };
+    });
+    for (const { id, action, types, state } of attributes.retention === undefined ? [] : await call.deps.bulk.list())
+      if (action === "set-retention" && state === "running" && types.includes(name)) await waitForOperation(call, id);
     return {};
   }),
   ListQueueTags: defineLookup({}, { QueueUrl }, async (call, input) => {
@@ -103,47 +114,33 @@ export const queueActions: Readonly<Record<string, Action>> = {
   }),
   TagQueue: defineAction(manage, { QueueUrl, Tags: tags }, async (call, input) => {
     const { name } = await getQueue(call, input.QueueUrl);
-    return updateQueue(call, name, (queue) => ({ ...queue, tags: checkTags({ ...queue.tags, ...input.Tags }) }));
+    return updateTags(call, name, (current) => checkTags({ ...current, ...input.Tags }));
   }),
   UntagQueue: defineAction(manage, { QueueUrl, TagKeys: z.array(z.string()) }, async (call, input) => {
     const { name } = await getQueue(call, input.QueueUrl);
-    return updateQueue(call, name, (queue) => ({
-      ...queue,
-      tags: Object.fromEntries(Object.entries(queue.tags).filter(([key]) => !input.TagKeys.includes(key))),
-    }));
+    return updateTags(call, name, (current) =>
+      Object.fromEntries(Object.entries(current).filter(([key]) => !input.TagKeys.includes(key))),
+    );
   }),
   PurgeQueue: defineAction(manageMessages, { QueueUrl }, async (call, input) => {
-    await purge(call, await getQueue(call, input.QueueUrl));
+    const { id } = await call.deps.bulk.start(createPurge(call, await getQueue(call, input.QueueUrl)));
+    await waitForOperation(call, id);
     return {};
   }),
   DeleteQueue: defineAction(manageMessages, { QueueUrl }, async (call, input) => {
+    const { engine, policies, bulk } = call.deps;
     const queue = await getQueue(call, input.QueueUrl);
-    // The first purge can be repeated if it is interrupted. The second is for the messages that were sent meanwhile.
-    await purge(call, queue);
-    await updateQueue(call, queue.name, () => undefined);
-    await purge(call, queue);
+    const purge = createPurge(call, queue);
+    const { id } = await engine.run((state) => {
+      policies.change(state, queue.name, purge.actor, (policy) => {
+        if (policy.queue === undefined) throw queueDoesNotExist();
+        return { ...policy, queue: undefined, paused: undefined, isDeadLetterQueue: undefined };
+      });
+      return bulk.begin(state, { ...purge, deletesQueue: true });
+    });
+    await waitForOperation(call, id);
     return {};
   }),
-  StartMessageMoveTask: defineAction(
-    manageMessages,
-    {
-      SourceArn: z.string(),
-      DestinationArn: z.string().optional(),
-      MaxNumberOfMessagesPerSecond: z
-        .undefined("It is not supported; set a rate limit on the destination's task type")
-        .optional(),
-    },
-    async (call, { SourceArn, DestinationArn }) => {
-      const source = await getByArn(call, parseQueueArn(SourceArn));
-      const destination =
-        DestinationArn === undefined ? undefined : await getByArn(call, parseQueueArn(DestinationArn));
-      if (destination?.name === source.name) throw invalidParameter("The source and the destination must differ.");
-      if (destination === undefined && source.isDeadLetterQueue === undefined)
-        throw invalidParameter("Source queue must be configured as a Dead Letter Queue.");
-      await moveMessages(call, source, destination);
-      return { TaskHandle: randomUUID() };
-    },
-  ),
 };
 
 function checkTags(all: Readonly<Record<string, string>>): typeof all {
@@ -158,97 +155,33 @@ async function listQueues(
   matches: (queue: Queue) => boolean,
 ): Promise<{ urls: string[]; NextToken: string | undefined }> {
   const allowed = getAllowedTypes(request);
-  const names = [...(await deps.policies.all())].flatMap(([name, { queue }]) =>
-    queue !== undefined && (allowed.length === 0 || allowed.includes(name)) && matches({ ...queue, name })
-      ? [name]
-      : [],
-  );
+  const names = [...(await deps.policies.all())].flatMap(([name, policy]) => {
+    const queue = toQueue(name, policy);
+    return queue !== undefined && isOfType(allowed, name) && matches(queue) ? [name] : [];
+  });
   const { page, nextCursor } = takePage(names, { limit, cursor });
   return { urls: page.map((name) => formatQueueUrl(request, name)), NextToken: nextCursor ?? undefined };
 }
 
-async function updateQueue(
+async function updateTags(
   { deps, request }: Call,
   name: string,
-  change: (queue: QueuePolicy) => QueuePolicy | undefined,
+  change: (current: QueuePolicy["tags"]) => QueuePolicy["tags"],
 ): Promise<object> {
   await deps.policies.update(name, getActor(request), (policy) => {
     if (policy.queue === undefined) throw queueDoesNotExist();
-    return { ...policy, queue: change(policy.queue) };
+    return { ...policy, queue: { ...policy.queue, tags: change(policy.queue.tags) } };
   });
   return {};
 }
 
-/** Changes the unfinished tasks of a queue until none matches. */
-async function changeUnfinished(
-  { deps, reply }: Call,
-  name: string,
-  matches: (task: Task) => boolean,
-  change: (task: Task) => Promise<unknown>,
-): Promise<void> {
-  const signal = createClientSignal(reply);
-  // A task can move to a status that has already been visited.
-  for (let found = 1; found > 0;) {
-    found = 0;
-    for (const status of ["scheduled", "pending", "running", "pending"] as const) {
-      if (((await deps.counts.current(status)).get(name)?.[status] ?? 0) === 0) continue;
-      const { changed, skipped } = await changeAll(deps, { types: [name], status, matches }, change, signal);
-      found += changed + skipped;
-    }
-  }
+/** The spelling of an ARN does not count. */
+function comparable({ redrive, contentBasedDeduplication, ...queue }: Queue): object {
+  return [queue, redrive?.type, redrive?.maxAttempts, contentBasedDeduplication];
 }
 
-/** Deletes the unfinished tasks that were submitted before the call. */
-function purge(call: Call, { name }: Queue): Promise<void> {
-  const { deps, request } = call;
+/** Returns the operation that deletes the queue's unfinished tasks. */
+function createPurge({ request }: Call, { name }: Queue): BulkRequest {
   request.deletion = { queue: name };
-  const began = deps.now();
-  const remove = (task: Task): Promise<void> => deps.service.purge(task.id, getActor(request));
-  return changeUnfinished(call, name, (task) => task.submittedAt <= began, remove);
-}
-
-/** As in SQS, a retention period applies to existing messages too. Raising it is how a backlog is saved. */
-function applyRetention(call: Call, name: string, retention: number): Promise<void> {
-  const { deps, request } = call;
-  const began = deps.now();
-  const getDeadline = (task: Task): number => getEnqueueTime(task) + retention;
-  const isOutdated = (task: Task): boolean =>
-    task.message !== undefined && task.submittedAt <= began && task.deadline !== getDeadline(task);
-  return changeUnfinished(call, name, isOutdated, ({ id }) =>
-    deps.service.change(id, (state) => [
-      state.task.type === name ? changeDeadline(state, getDeadline(state.task)) : null,
-      getActor(request),
-    ]),
-  );
-}
-
-async function getByArn(call: Call, name: string | undefined): Promise<Queue> {
-  const queue = await findQueue(call, name ?? "");
-  if (queue === undefined)
-    throw sqsError("ResourceNotFoundException", `The queue ${name ?? "of this ARN"} does not exist.`);
-  return queue;
-}
-
-/** @param destination default: the queue that each message came from */
-async function moveMessages(call: Call, source: Queue, destination: Queue | undefined): Promise<void> {
-  const { deps, request } = call;
-  const began = deps.now();
-  let withoutSource = 0;
-  const move = async ({ id, deadLetter }: Task): Promise<void> => {
-    if (destination === undefined && deadLetter === undefined) {
-      withoutSource += 1;
-      return;
-    }
-    const { name, retention } = destination ?? (await getByArn(call, deadLetter?.source));
-    await deps.service.change(id, (state) => {
-      const isWaiting = state.task.type === source.name && state.task.status === "pending";
-      return [isWaiting ? redrive(state, name, retention, deps.now()) : null, getActor(request)];
-    });
-  };
-  const matches = (task: Task): boolean => task.queuedAt <= began;
-  await changeAll(deps, { status: "pending", types: [source.name], matches }, move, createClientSignal(call.reply));
-  if (withoutSource > 0)
-    throw invalidParameter(
-      `${withoutSource} messages were sent directly to this queue and stay there; set DestinationArn.`,
-    );
+  return { action: "delete", actor: getActor(request), types: [name], statuses: openStatuses };
 }

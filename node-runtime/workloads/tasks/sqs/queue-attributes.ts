@@ -1,9 +1,10 @@
 /** Converts between the attributes of an SQS queue and the policy of a task type. */
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { isFifoName } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import * as z from "zod";
 import { emptyLedger } from "../ledger.ts";
 import type { TaskSettings } from "../settings.ts";
-import type { QueuePolicy, RedrivePolicy } from "../types/type-policies.ts";
+import { defaultMaxReceives, type QueuePolicy, type RedrivePolicy } from "../types/type-policy.ts";
 import { type Call, findQueue, formatQueueArn, parseQueueArn, type Queue } from "./action.ts";
 import { invalidParameter, sqsError } from "./errors.ts";
 
@@ -22,33 +23,19 @@ const counters = {
   ApproximateNumberOfMessagesDelayed: "scheduled",
 } as const;
 
-export const fifoMessage = "FIFO queues are not supported; use a standard queue";
+/** The attributes of a FIFO queue that have one possible value. */
+const fifoConstants = { FifoQueue: "true", DeduplicationScope: "queue", FifoThroughputLimit: "perQueue" } as const;
+
 const noEncryption = "messages are not encrypted at rest; use an encrypted disk";
 
 /** They can only be set to "off". */
 const unsupported = new Map([
-  ...["FifoQueue", "ContentBasedDeduplication", "DeduplicationScope", "FifoThroughputLimit"].map(
-    (name) => [name, fifoMessage] as const,
-  ),
   ...["KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds", "SqsManagedSseEnabled"].map(
     (name) => [name, noEncryption] as const,
   ),
   ["Policy", "IAM policies are not supported; use the permissions and task_types of API keys"],
   ["RedriveAllowPolicy", "it is not supported; use the task_types of API keys"],
 ]);
-
-export function createQueuePolicy({ maxPayloadBytes: maxBytes }: TaskSettings, now: number): QueuePolicy {
-  return {
-    createdAt: now,
-    modifiedAt: now,
-    lease: 30_000,
-    delay: 0,
-    wait: 0,
-    retention: 345_600_000,
-    maxBytes,
-    tags: {},
-  };
-}
 
 /** @throws ApiProblem */
 export async function parseAttributes(
@@ -61,10 +48,26 @@ export async function parseAttributes(
     const reason = unsupported.get(name);
     if (isKeyOf(numbers, name)) changes[numbers[name].field] = parseNumber(name, value, call.deps.settings());
     else if (name === "RedrivePolicy") changes.redrive = await parseRedrivePolicy(call, queue, value);
+    else if (isKeyOf(fifoConstants, name)) checkFifoConstant(queue, name, value);
+    else if (name === "ContentBasedDeduplication") changes.contentBasedDeduplication = parseDeduplication(queue, value);
     else if (reason === undefined) throw unknownAttribute(name);
     else if (!/^(?:false)?$/i.test(value)) throw sqsError("UnsupportedOperation", `${name}: ${reason}`);
   }
   return changes;
+}
+
+function checkFifoConstant(queue: string, name: keyof typeof fifoConstants, value: string): void {
+  if (!isFifoName(queue)) {
+    if (!/^(?:false)?$/i.test(value)) throw invalidParameter(`${name} requires a queue name that ends in .fifo.`);
+  } else if (value.toLowerCase() !== fifoConstants[name].toLowerCase())
+    throw sqsError("InvalidAttributeValue", `${name} must be ${fifoConstants[name]}; other values are not supported.`);
+}
+
+function parseDeduplication(queue: string, value: string): true | undefined {
+  if (/^(?:false)?$/i.test(value)) return undefined;
+  if (!isFifoName(queue)) throw unknownAttribute("ContentBasedDeduplication");
+  if (value.toLowerCase() === "true") return true;
+  throw sqsError("InvalidAttributeValue", "Invalid value for the parameter ContentBasedDeduplication.");
 }
 
 function parseNumber(name: keyof typeof numbers, value: string, { maxPayloadBytes }: TaskSettings): number {
@@ -81,7 +84,7 @@ const redrivePolicy = z.strictObject({
   maxReceiveCount: z
     .union([z.int(), z.string().regex(/^\d+$/).transform(Number)])
     .pipe(z.int().min(1).max(1_000))
-    .default(10),
+    .default(defaultMaxReceives),
 });
 
 async function parseRedrivePolicy(call: Call, queue: string, value: string): Promise<RedrivePolicy | undefined> {
@@ -94,7 +97,9 @@ async function parseRedrivePolicy(call: Call, queue: string, value: string): Pro
   const target = await findQueue(call, parseQueueArn(data.deadLetterTargetArn) ?? "");
   if (target === undefined) throw invalid("Dead letter target does not exist");
   if (target.name === queue) throw invalid("A queue cannot be its own dead-letter queue");
-  return { type: target.name, maxAttempts: data.maxReceiveCount };
+  if (isFifoName(target.name) !== isFifoName(queue))
+    throw invalid("Dead-letter queue must be same type of queue as the source");
+  return { type: target.name, maxAttempts: data.maxReceiveCount, arn: data.deadLetterTargetArn };
 }
 
 /** @throws ApiProblem */
@@ -108,6 +113,7 @@ export async function formatAttributes(
   const needsCounts = Object.keys(counters).some(isWanted);
   const counts =
     (needsCounts ? (await deps.counts.current("scheduled")).get(queue.name) : undefined) ?? emptyLedger.counts;
+  const fifo = { ...fifoConstants, ContentBasedDeduplication: String(queue.contentBasedDeduplication === true) };
   const all: Record<string, string | number | undefined> = {
     ...Object.fromEntries(Object.entries(numbers).map(([name, { field, unit }]) => [name, queue[field] / unit])),
     ...Object.fromEntries(Object.entries(counters).map(([name, status]) => [name, counts[status]])),
@@ -117,8 +123,14 @@ export async function formatAttributes(
     LastModifiedTimestamp: Math.floor(queue.modifiedAt / 1000),
     RedrivePolicy:
       redrive &&
-      JSON.stringify({ deadLetterTargetArn: formatQueueArn(redrive.type), maxReceiveCount: redrive.maxAttempts }),
+      JSON.stringify({
+        deadLetterTargetArn: redrive.arn ?? formatQueueArn(redrive.type),
+        maxReceiveCount: redrive.maxAttempts,
+      }),
     SqsManagedSseEnabled: "false",
+    ...Object.fromEntries(
+      Object.entries(fifo).map(([name, value]) => [name, isFifoName(queue.name) ? value : undefined]),
+    ),
   };
   const unknown = names.find((name) => name !== "All" && !Object.hasOwn(all, name) && !unsupported.has(name));
   if (unknown !== undefined) throw unknownAttribute(unknown);

@@ -66,9 +66,8 @@ test("lists queues in pages", async (t) => {
 
 test("names what it does not support", async (t) => {
   const { sqs, create } = await start(t);
-  await assert.rejects(create("a.fifo"), { name: "UnsupportedOperation", message: /FIFO/ });
   await assert.rejects(create("a", { KmsMasterKeyId: "key" }), { name: "UnsupportedOperation", message: /encrypted/ });
-  await assert.rejects(sqs.listMessageMoveTasks({ SourceArn: "" }), {
-    message: /ListMessageMoveTasks is not supported/,
+  await assert.rejects(sqs.removePermission({ QueueUrl: "a", Label: "b" }), {
+    message: /RemovePermission is not supported/,
   });
 });

@@ -11,6 +11,7 @@ import type { TaskComponents } from "../index.ts";
 import { type Action, defineAction } from "./action.ts";
 import { contentType, sendError, sendResult, sqsError } from "./errors.ts";
 import { messageActions } from "./message-actions.ts";
+import { moveActions } from "./move-actions.ts";
 import { isPollInOutage, recordSuppressedErrors, sendEmptyPoll } from "./outage.ts";
 import { queueActions } from "./queue-actions.ts";
 
@@ -19,6 +20,7 @@ const targetPrefix = "AmazonSQS.";
 const actions: Readonly<Record<string, Action>> = {
   ...queueActions,
   ...messageActions,
+  ...moveActions,
   Unsupported: defineAction({ permission: anyPermission }, {}, ({ request }) => {
     const target = String(request.headers["x-amz-target"]).slice(0, 100);
     throw sqsError("UnsupportedOperation", `${target} is not supported; see docs/sqs.md for the supported actions`);

@@ -15,6 +15,8 @@ import { type TaskState, type TaskStatus, taskStatuses } from "../task.ts";
 export interface TestNode {
   readonly tasks: TasksWorkload;
   readonly metrics: Metrics;
+  /** Replaces the `tasks` section of the config. */
+  readonly reconfigure: (tasks: Record<string, unknown>) => void;
 }
 
 /** Creates a node config with the given `tasks` options, named as in config files. */
@@ -39,7 +41,7 @@ export function createNode(
   } = {},
 ): TestNode {
   const { nodeId = "node-1", tasks = {}, now = Date.now, isPassive = () => false, term = () => 1 } = options;
-  const config = testConfig(tasks, nodeId, options.network);
+  let config = testConfig(tasks, nodeId, options.network);
   const metrics = new Metrics("coordinator_");
   const log = pino({ level: "silent" });
   const self = { nodeId, isMember: true, isReachable: true, apiUrl: undefined, region: undefined };
@@ -59,7 +61,10 @@ export function createNode(
     cluster: { isLeader: () => true, members: () => [nodeId], nodes: () => [self, ...(options.otherNodes?.() ?? [])] },
     permits: () => Promise.resolve(true),
   };
-  return { tasks: createTasksWorkload(context), metrics };
+  const reconfigure = (next: Record<string, unknown>): void => {
+    config = testConfig(next, nodeId, options.network);
+  };
+  return { tasks: createTasksWorkload(context), metrics, reconfigure };
 }
 
 export async function readAllTasks(store: Store): Promise<TaskState[]> {
@@ -82,7 +87,7 @@ export async function sumLedgers({ store }: TasksWorkload): Promise<Ledger> {
 /** Returns the keys that belong to tasks. */
 export async function indexKeys(store: Store): Promise<string[]> {
   const { entries } = await store.range({ prefix: "tasks/", keysOnly: true });
-  const others = [ledgerPrefix, "tasks/log/", maintenanceKey, ownerKey];
+  const others = [ledgerPrefix, "tasks/log/", "tasks/bulk/", maintenanceKey, ownerKey];
   return entries.map(({ key }) => key).filter((key) => !others.some((prefix) => key.startsWith(prefix)));
 }
 

@@ -7,7 +7,7 @@ import type { TasksWorkload } from "../index.ts";
 import type { TaskState } from "../task.ts";
 import { assertRejected, call, openApp } from "../testing/app.ts";
 import { createNode, recount } from "../testing/nodes.ts";
-import type { TypePolicy } from "./type-policies.ts";
+import type { TypePolicy } from "./type-policy.ts";
 
 async function setUp(test: TestContext, policy: TypePolicy, tasks: number) {
   const clock = { time: Date.now() };
@@ -137,7 +137,9 @@ describe("the counts of a type", { timeout: 60_000 }, () => {
       }
     })();
     await changing;
-    assert.deepEqual((await late.counts.current()).get("a"), await recount(store));
+    const usage = (await late.counts.current()).get("a");
+    assert.partialDeepStrictEqual(usage, await recount(store));
+    assert.deepEqual(await one.engine.run((queue) => queue.usage.get("a")), usage);
     await late.stop();
   });
 
@@ -151,7 +153,7 @@ describe("the counts of a type", { timeout: 60_000 }, () => {
     await call(app, "POST", "/api/task-types/t9/pause");
     const { body } = await call(app, "GET", "/api/task-types/t9");
     const counts = { pending: 1, running: 0, scheduled: 1, completed: 0, failed: 0, cancelled: 0 };
-    assert.deepEqual(body, { type: "t9", counts, oldest_pending_seconds: 4, paused: true, ...limits });
+    assert.partialDeepStrictEqual(body, { type: "t9", counts, oldest_pending_seconds: 4, paused: true, ...limits });
     assert.deepEqual((await call(app, "GET", "/api/task-types", undefined, "t9")).body, {
       types: [body],
       next_cursor: null,

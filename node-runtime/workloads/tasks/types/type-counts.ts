@@ -9,17 +9,16 @@ import type { TaskContext } from "../context.ts";
 import {
   claimPrefix,
   duePrefix,
-  getIndexedType,
   getPrefixEnd,
   indexInterval,
   ledgerPrefix,
+  overheadBytes,
+  parseIndexValue,
   queuePrefix,
 } from "../layout.ts";
-import { emptyLedger } from "../ledger.ts";
 import { decodeClaim } from "../task-codec.ts";
-import { type TaskStatus, taskStatuses } from "../task.ts";
-
-export type StatusCounts = Readonly<Record<TaskStatus, number>>;
+import type { TaskStatus } from "../task.ts";
+import { type TypeUsage, Usage } from "./usage.ts";
 
 /** In scan order. Format 2 has the types of its running tasks in an index of their own. */
 const indexes: readonly (readonly [TaskStatus, string])[] = [
@@ -43,7 +42,7 @@ interface ScanRange {
 
 export class TypeCounts extends EventEmitter<{ progress: [] }> {
   readonly #deps: Pick<TaskContext, "localStore" | "log" | "settings">;
-  readonly #counts = new Map<string, Record<TaskStatus, number>>();
+  #usage = new Usage();
   /** How many indexes have been read to their end. */
   #scanned = 0;
   #ranges: ScanRange[] = [];
@@ -83,7 +82,7 @@ export class TypeCounts extends EventEmitter<{ progress: [] }> {
   async current(
     needed?: TaskStatus,
     timeout = this.#deps.settings().requestTimeout,
-  ): Promise<ReadonlyMap<string, StatusCounts>> {
+  ): Promise<ReadonlyMap<string, TypeUsage>> {
     this.start();
     const isScanned = (): boolean => this.#scanned > indexes.findLastIndex(([status]) => status === (needed ?? status));
     await this.#waitFor(isScanned, timeout);
@@ -91,7 +90,7 @@ export class TypeCounts extends EventEmitter<{ progress: [] }> {
     const { entries } = await this.#deps.localStore.range({ prefix: ledgerPrefix, keysOnly: true });
     const revision = Math.max(0, ...entries.map(({ modRevision }) => modRevision));
     await this.#waitFor(() => isScanned() && this.#revision >= revision, timeout);
-    return this.#counts;
+    return this.#usage.byType;
   }
 
   async #waitFor(isReached: () => boolean, timeout: number): Promise<void> {
@@ -132,7 +131,7 @@ export class TypeCounts extends EventEmitter<{ progress: [] }> {
   }
 
   async #scan(signal: AbortSignal): Promise<void> {
-    this.#counts.clear();
+    this.#usage = new Usage();
     this.#ranges = indexes.map(([, prefix]) => ({ start: prefix, end: getPrefixEnd(prefix), revision: Infinity }));
     for (const [status, prefix] of indexes) {
       for (let start: string | undefined = prefix; start !== undefined;) {
@@ -177,11 +176,8 @@ export class TypeCounts extends EventEmitter<{ progress: [] }> {
   }
 
   #add(entry: Entry, status: TaskStatus, amount: 1 | -1): void {
-    const type = entry.key.startsWith(claimPrefix) ? decodeClaim(entry).type : getIndexedType(entry.value);
-    if (type === undefined) return;
-    let counts = this.#counts.get(type);
-    if (counts === undefined) this.#counts.set(type, (counts = { ...emptyLedger.counts }));
-    counts[status] += amount;
-    if (counts[status] === 0 && taskStatuses.every((each) => counts[each] === 0)) this.#counts.delete(type);
+    const summary = entry.key.startsWith(claimPrefix) ? decodeClaim(entry) : parseIndexValue(entry.value);
+    const { type, bytes = overheadBytes, source } = summary;
+    if (type !== undefined) this.#usage.add({ type, bytes, source }, status, amount);
   }
 }

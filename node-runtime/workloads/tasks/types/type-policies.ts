@@ -1,45 +1,20 @@
-/** The settings of each task type. A type needs none: it exists as soon as a task has it. */
+/** Reads and changes the settings of the task types. */
 import { isDeepStrictEqual } from "node:util";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { Entry } from "../../../store/store.ts";
+import type { BulkOperations } from "../bulk/bulk-operations.ts";
 import type { TaskContext } from "../context.ts";
+import type { QueueState } from "../engine/queue-state.ts";
 import { policyPrefix } from "../layout.ts";
+import { declaredProblem } from "../problems.ts";
 import type { Action } from "../task.ts";
-
-/** Moves a task to another type instead of starting one more attempt than `maxAttempts`. */
-export interface RedrivePolicy {
-  readonly type: string;
-  readonly maxAttempts: number;
-}
-
-/** The defaults of a type that is used as a message queue. Durations are in milliseconds. */
-export interface QueuePolicy {
-  readonly createdAt: number;
-  readonly modifiedAt: number;
-  readonly lease: number;
-  readonly delay: number;
-  readonly wait: number;
-  readonly retention: number;
-  readonly maxBytes: number;
-  readonly redrive?: RedrivePolicy | undefined;
-  /** Set once another queue has named it in a redrive policy. Only claims that name its type get its tasks. */
-  readonly isDeadLetterQueue?: true;
-  readonly tags: Readonly<Record<string, string>>;
-}
-
-export interface TypePolicy {
-  readonly paused?: true | undefined;
-  /** Maximum number of running tasks in the cluster. */
-  readonly concurrency?: number | undefined;
-  /** Maximum number of claims in the cluster in each window of `period` milliseconds. */
-  readonly rateLimit?: { readonly limit: number; readonly period: number } | undefined;
-  readonly queue?: QueuePolicy | undefined;
-}
+import { decodePolicy, getRedrivePolicy, isHeld, type PolicyField, type TypePolicy } from "./type-policy.ts";
+import { getSettingName } from "./type-settings.ts";
 
 /** Health checks and metrics read all of them. */
 const maxPolicies = 10_000;
 
 interface TypePoliciesDeps extends Pick<TaskContext, "store" | "engine" | "now"> {
+  bulk: BulkOperations;
   onClaimable: (type: string) => void;
 }
 
@@ -62,45 +37,63 @@ export class TypePolicies {
 
   /** Returns the types whose pending tasks are not expected to be claimed: paused types and dead-letter queues. */
   async held(): Promise<Set<string>> {
-    const policies = [...(await this.all())];
-    return new Set(
-      policies.flatMap(([type, { paused, queue }]) => ((paused ?? queue?.isDeadLetterQueue) ? [type] : [])),
-    );
+    return new Set([...(await this.all())].flatMap(([type, policy]) => (isHeld(policy) ? [type] : [])));
   }
 
   /**
-   * Changes a policy, and deletes it if it is empty. No claim that contradicts it commits afterwards.
-   * @throws ApiProblem `conflict`
+   * Changes a policy for a client, and deletes it if it is empty. No claim that contradicts it commits afterwards.
+   * @throws ApiProblem `conflict`, `declared`
    */
   update(type: string, actor: string, change: (current: TypePolicy) => TypePolicy): Promise<TypePolicy> {
-    const { engine, now, onClaimable } = this.#deps;
-    return engine.run((queue) => {
-      const { limits } = queue;
-      const current = limits.getPolicy(type);
-      const next = JSON.parse(JSON.stringify(change(current))) as TypePolicy;
-      if (isDeepStrictEqual(next, current)) return current;
-      if (Object.keys(current).length === 0 && limits.policyCount >= maxPolicies)
-        throw new ApiProblem("conflict", `${maxPolicies} types have settings, which is the limit; remove some`);
-      const operations = limits.setPolicy(type, next);
-      const targetType = next.queue?.redrive?.type ?? "";
-      const target = limits.getPolicy(targetType);
-      if (target.queue !== undefined && target.queue.isDeadLetterQueue === undefined)
-        operations.push(
-          ...limits.setPolicy(targetType, { ...target, queue: { ...target.queue, isDeadLetterQueue: true } }),
-        );
-      const record = { at: now(), actor, action: getAction(current, next), taskId: null, type, from: null, to: null };
-      queue.stage({ operations, record });
-      onClaimable(type);
-      return next;
-    });
+    return this.#deps.engine.run((queue) => this.change(queue, type, actor, change));
   }
+
+  /** Like {@link update}, within a command of the engine. */
+  change(queue: QueueState, type: string, actor: string, change: (current: TypePolicy) => TypePolicy): TypePolicy {
+    const { policies } = queue.limits;
+    const current = queue.limits.getPolicy(type);
+    const next = change(current);
+    const field = current.declared?.find((each) => !isDeepStrictEqual(select(current, each), select(next, each)));
+    if (field !== undefined) throw declaredProblem(`the setting ${getSettingName(field)} of type ${type}`, "types");
+    if (!policies.has(type) && policies.size >= maxPolicies)
+      throw new ApiProblem("conflict", `${maxPolicies} types have settings, which is the limit; remove some`);
+    return this.set(queue, type, actor, next);
+  }
+
+  /** Stores a policy without any check, unless it is unchanged. */
+  set(queue: QueueState, type: string, actor: string, policy: TypePolicy): TypePolicy {
+    const { now, bulk, onClaimable } = this.#deps;
+    const { limits } = queue;
+    const current = limits.getPolicy(type);
+    const next = withoutUnset(policy);
+    if (isDeepStrictEqual(next, current)) return current;
+    const operations = limits.setPolicy(type, next);
+    const target = next.deadLetterQueue ?? next.queue?.redrive?.type;
+    // A queue that has been deleted stays so.
+    if (target !== undefined && (next.deadLetterQueue !== undefined || limits.getPolicy(target).queue !== undefined))
+      operations.push(...limits.setPolicy(target, { ...limits.getPolicy(target), isDeadLetterQueue: true }));
+    // As in SQS, a retention period applies to existing messages too. Raising it is how a backlog is saved.
+    if (current.queue !== undefined && next.queue !== undefined && current.queue.retention !== next.queue.retention)
+      bulk.begin(queue, { action: "set-retention", types: [type], actor });
+    const record = { at: now(), actor, action: getAction(current, next), taskId: null, type, from: null, to: null };
+    queue.stage({ operations, record });
+    onClaimable(type);
+    return next;
+  }
+}
+
+function withoutUnset<Value extends object>(value: Value): Value {
+  return JSON.parse(JSON.stringify(value)) as Value;
+}
+
+/** Returns what the config decides about a field. */
+function select(policy: TypePolicy, field: PolicyField): object {
+  if (field !== "queue" || policy.queue === undefined) return withoutUnset({ value: policy[field] });
+  const { tags: _tags, modifiedAt: _modifiedAt, maxBytes: _maxBytes, ...declared } = policy.queue;
+  return withoutUnset({ ...declared, redrive: { ...getRedrivePolicy(policy), arn: undefined } });
 }
 
 function getAction(current: TypePolicy, next: TypePolicy): Action {
   if (current.paused === next.paused) return "type-configure";
   return next.paused ? "type-pause" : "type-resume";
-}
-
-export function decodePolicy(entry: Entry | null): TypePolicy {
-  return entry === null ? {} : (JSON.parse(entry.value) as TypePolicy);
 }

@@ -1,44 +1,33 @@
-/** Routes for task types: statistics, limits, pause and resume. */
+/** Routes for task types: statistics, settings, pause and resume. */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
-import { problemResponses } from "../../../http/problem.ts";
-import { getAllowedTypes } from "../allowed-types.ts";
+import { ApiProblem, problemResponses } from "../../../http/problem.ts";
+import { getAllowedTypes, resolveRequestedTypes } from "../allowed-types.ts";
 import { getPendingSeconds } from "../health.ts";
 import type { TaskComponents } from "../index.ts";
-import { emptyLedger } from "../ledger.ts";
 import { getActor, namePageQuery, takePage, typeName } from "../route-common.ts";
-import { taskStatuses } from "../task.ts";
-import type { StatusCounts } from "./type-counts.ts";
-import type { TypePolicy } from "./type-policies.ts";
+import { type TaskStatus, taskStatuses } from "../task.ts";
+import type { TypePolicy } from "./type-policy.ts";
+import { applySettings, formatSettings, settingsBody, settingsResponse } from "./type-settings.ts";
+import { getHistoryBytes, noUsage, type TypeUsage } from "./usage.ts";
 
-const limits = {
-  paused: z.boolean().describe("Tasks of a paused type are accepted, but not claimed. Running tasks continue"),
-  concurrency: z.int().min(1).max(1_000_000).nullable().describe("The maximum number of running tasks in the cluster"),
-  rate_limit: z
-    .strictObject({ limit: z.int().min(1).max(1_000_000_000), period_seconds: z.number().min(0.1).max(86_400) })
-    .nullable()
-    .describe("The maximum number of claims in the cluster in each period"),
-};
-
-const limitsBody = z.strictObject(limits).partial();
-
-const limitsResponse = z.object({ type: z.string(), ...limits });
-
-const typeResponse = limitsResponse.extend({
+const typeResponse = settingsResponse.extend({
   counts: z.record(z.enum(taskStatuses), z.int()).describe("Tasks by status"),
   oldest_pending_seconds: z.number().nullable(),
+  dead_letters: z.int().describe("Unfinished tasks that have moved from this type to a dead-letter queue"),
+  queued: z.int().describe("What counts towards `max_queued`: pending and scheduled tasks, with its dead letters"),
+  queued_bytes: z.int().describe("The estimated size of its unfinished tasks and dead letters"),
+  retained_bytes: z.int().describe("The estimated size of its finished tasks"),
 });
 
 export const typesResponse = z.object({ types: z.array(typeResponse), next_cursor: z.string().nullable() });
-
-type TypeBody = z.output<typeof typeResponse>;
 
 const tags = ["task types"];
 const params = z.object({ type: typeName });
 const read = { permission: "tasks:read" };
 const manage = { permission: "tasks:manage" };
-const response = { 200: limitsResponse, ...problemResponses(400, 409, 503) };
+const response = { 200: settingsResponse, ...problemResponses(400, 409, 503) };
 
 /** @param base `/api/v1/task-types` or `/api/task-types` */
 export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComponents): void {
@@ -47,10 +36,15 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
   const update = async (
     request: FastifyRequest,
     type: string,
-    body: z.output<typeof limitsBody>,
-  ): Promise<z.output<typeof limitsResponse>> => {
-    const policy = await policies.update(type, getActor(request), (current) => applyLimits(current, body));
-    return { type, ...formatLimits(policy) };
+    body: z.output<typeof settingsBody>,
+  ): Promise<z.output<typeof settingsResponse>> => {
+    const target = body.dead_letter_queue;
+    if (target === type) throw new ApiProblem("invalid-request", "a type cannot be its own dead-letter queue");
+    if (typeof target === "string") resolveRequestedTypes(request, [target]);
+    return formatSettings(
+      type,
+      await policies.update(type, getActor(request), (policy) => applySettings(policy, body)),
+    );
   };
   app.get(
     base,
@@ -71,12 +65,7 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
       const names = [...new Set([...current.keys(), ...stored.keys()])];
       const visible = allowed.length === 0 ? names : names.filter((type) => allowed.includes(type));
       const { page, nextCursor } = takePage(visible.sort(), request.query);
-      const types = await Promise.all(
-        page.map(async (type) => ({
-          ...(await getStatistics(deps, type, current.get(type))),
-          ...formatLimits(stored.get(type) ?? {}),
-        })),
-      );
+      const types = await Promise.all(page.map((type) => formatType(deps, type, stored.get(type), current.get(type))));
       return { types, next_cursor: nextCursor };
     },
   );
@@ -86,15 +75,13 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
       config: read,
       schema: {
         tags,
-        summary: "Get the statistics and limits of a task type",
+        summary: "Get the statistics and settings of a task type",
         params,
         response: { 200: typeResponse, ...problemResponses(400, 503) },
       },
     },
-    async ({ params: { type } }) => ({
-      ...(await getStatistics(deps, type, (await counts.current()).get(type))),
-      ...formatLimits(await policies.read(type)),
-    }),
+    async ({ params: { type } }) =>
+      formatType(deps, type, await policies.read(type), (await counts.current()).get(type)),
   );
   app.patch(
     `${base}/:type`,
@@ -102,10 +89,11 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
       config: manage,
       schema: {
         tags,
-        summary: "Change the limits of a task type",
-        description: "A missing field stays unchanged, and null removes a limit.",
+        summary: "Change the settings of a task type",
+        description:
+          "A missing field stays unchanged, and null removes a setting. What the stack file declares cannot be changed.",
         params,
-        body: limitsBody,
+        body: settingsBody,
         response,
       },
     },
@@ -121,32 +109,19 @@ export function typeRoutes(parent: FastifyInstance, base: string, deps: TaskComp
   }
 }
 
-function applyLimits(
-  policy: TypePolicy,
-  { paused, concurrency, rate_limit: rate }: z.output<typeof limitsBody>,
-): TypePolicy {
-  const rateLimit = rate ? { limit: rate.limit, period: Math.round(rate.period_seconds * 1000) } : undefined;
-  return {
-    ...policy,
-    ...(paused !== undefined && { paused: paused || undefined }),
-    ...(concurrency !== undefined && { concurrency: concurrency ?? undefined }),
-    ...(rate !== undefined && { rateLimit }),
-  };
-}
-
-function formatLimits({ paused, concurrency, rateLimit }: TypePolicy): Pick<TypeBody, keyof typeof limits> {
-  return {
-    paused: paused === true,
-    concurrency: concurrency ?? null,
-    rate_limit: rateLimit === undefined ? null : { limit: rateLimit.limit, period_seconds: rateLimit.period / 1000 },
-  };
-}
-
-async function getStatistics(
+async function formatType(
   deps: TaskComponents,
   type: string,
-  current: StatusCounts = emptyLedger.counts,
-): Promise<Omit<TypeBody, keyof typeof limits>> {
-  const counts = { ...current };
-  return { type, counts, oldest_pending_seconds: counts.pending === 0 ? null : await getPendingSeconds(deps, type) };
+  policy: TypePolicy = {},
+  usage: TypeUsage = noUsage,
+): Promise<z.output<typeof typeResponse>> {
+  return {
+    ...formatSettings(type, policy),
+    counts: Object.fromEntries(taskStatuses.map((status) => [status, usage[status]])) as Record<TaskStatus, number>,
+    dead_letters: usage.deadLetters,
+    queued: usage.queued,
+    queued_bytes: usage.openBytes,
+    retained_bytes: getHistoryBytes(usage),
+    oldest_pending_seconds: usage.pending === 0 ? null : await getPendingSeconds(deps, type),
+  };
 }

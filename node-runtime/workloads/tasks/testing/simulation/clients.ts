@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { jsonNull, type JsonText, toJsonText } from "../../../../common/json-text.ts";
 import type { Simulation } from "../../../../common/testing/simulation.ts";
 import type { TasksWorkload } from "../../index.ts";
-import type { Claim } from "../../task.ts";
+import { type Claim, isFinal } from "../../task.ts";
 import type { Interval, TaskHistory, TaskVersion } from "./history.ts";
 import type { Response, SimulatedNodes } from "./nodes.ts";
 
-/** Each of the last two has the limit that its name says. */
-const types = ["plain", "concurrency", "rate"] as const;
+/** All but the first have the limit or the key that their names say. */
+const types = ["plain", "concurrency", "rate", "ordered", "unique"] as const;
 
 type Report = "heartbeat" | "complete" | "fail" | "release";
 
@@ -39,14 +39,26 @@ export class Clients {
     const { random } = this.#simulation;
     const key = this.#simulation.chance(0.3) ? `key ${random.below(5)}` : undefined;
     const payload = key === undefined ? this.#createUniqueText() : toJsonText(key);
+    const type = random.pick(this.#types);
+    const keys = { [type === "ordered" ? "order_key" : "unique_key"]: `key ${random.below(2)}` };
     const body =
       key === undefined
-        ? { type: random.pick(this.#types), priority: random.below(10), delay_seconds: random.pick([0, 0, 1]) }
+        ? {
+            type,
+            ...(["ordered", "unique"].includes(type) && keys),
+            priority: random.below(10),
+            delay_seconds: random.pick([0, 0, 1]),
+          }
         : { type: "plain", idempotency_key: key };
     const response = await this.#nodes.send(({ service }) => service.submit({ ...body, payload }, "producer"));
     if (response.outcome === "rejected" && key === undefined) this.rejected.add(payload);
     if (response.outcome !== "ok") return;
     const { id } = response.value.state.task;
+    if (key === undefined && !response.value.created) {
+      this.rejected.add(payload);
+      this.#assertWasTrue(id, response.interval, "holds the unique key", ({ task }) => !isFinal(task.status));
+      return;
+    }
     assert.equal(this.#history.of(id)[0]?.task.payload, payload, `acknowledged task ${id} is lost`);
     this.submitted.push(id);
   }

@@ -1,5 +1,4 @@
 /** The true states of all tasks, read from the store's commits. Only this file of the simulator knows the stored keys. */
-import type { Entry } from "../../../../store/store.ts";
 import type { SimulatedCluster } from "../../../../store/testing/simulated-store.ts";
 import { getEventKey } from "../../../../store/watcher.ts";
 import { claimKey, claimPrefix, getTaskIdFromKey, stateKey, statePrefix, taskKey, taskPrefix } from "../../layout.ts";
@@ -39,17 +38,14 @@ export class TaskHistory {
           this.deleted.push(id);
           continue;
         }
-        const decode = (claim: Entry | null): TaskVersion => {
-          const { task, claim: held } = decodeTask(id, { claim, state: data.get(stateKey(id)), task: entry });
-          return { task, claim: held, revision, at: cluster.simulation.now };
-        };
-        const version = decode(data.get(claimKey(id)));
+        const entries = { claim: data.get(claimKey(id)), state: data.get(stateKey(id)), task: entry };
+        const version = { ...decodeTask(id, entries), revision, at: cluster.simulation.now };
         if (keys.includes(taskKey(id))) this.submissions.push(version);
         const { claim } = version;
         const before = this.of(id).at(-1)?.claim;
         if (claim !== null && claim.token === before?.token && claim.claimedAt === before.claimedAt) continue;
         // The task became pending and was claimed in one commit.
-        const added = claim !== null && keys.includes(stateKey(id)) ? [decode(null), version] : [version];
+        const added = claim !== null && keys.includes(stateKey(id)) ? [asPending(version), version] : [version];
         this.versions.push(...added);
         this.byId.set(id, [...this.of(id), ...added]);
       }
@@ -70,4 +66,8 @@ export class TaskHistory {
       ({ revision }, index, all) => revision <= to && (all[index + 1]?.revision ?? Infinity) > from,
     );
   }
+}
+
+function asPending(version: TaskVersion): TaskVersion {
+  return { ...version, task: { ...version.task, status: "pending" }, claim: null };
 }

@@ -1,6 +1,6 @@
 /** What must be true of the whole history of a simulation. Pure. */
 import assert from "node:assert/strict";
-import { formatTime, isFinal } from "../../task.ts";
+import { formatTime, isFinal, type Task } from "../../task.ts";
 import type { Clients } from "./clients.ts";
 import type { TaskHistory, TaskVersion } from "./history.ts";
 import { maxSkewMilliseconds } from "./nodes.ts";
@@ -28,14 +28,39 @@ export function checkTasks(history: TaskHistory, { rejected, promised }: Clients
 }
 
 export function checkConcurrency(history: TaskHistory, type: string, limit: number): void {
-  const running = new Set<string>();
-  const commits = Map.groupBy(ofType(history, type), ({ revision }) => revision);
-  for (const [revision, versions] of commits) {
-    for (const { task } of versions) {
-      if (task.status === "running") running.add(task.id);
-      else running.delete(task.id);
+  forEachCommit(history, (open) => {
+    const { length } = open.filter((task) => task.type === type && task.status === "running");
+    assert.ok(length <= limit, "the concurrency limit is exceeded");
+  });
+}
+
+/** A task starts only when all earlier tasks with its order key have finished. */
+export function checkOrder(history: TaskHistory): void {
+  forEachCommit(history, (open) => {
+    for (const [key, tasks] of Map.groupBy(open, ({ orderKey }) => orderKey)) {
+      const overtaking = key === undefined ? undefined : tasks.slice(1).find(({ status }) => status === "running");
+      assert.equal(overtaking?.id, undefined, `task ${overtaking?.id} has overtaken an earlier one`);
     }
-    assert.ok(running.size <= limit, `the concurrency limit is exceeded at revision ${revision}`);
+  });
+}
+
+/** No two unfinished tasks have the same key. */
+export function checkUnique(history: TaskHistory, getKey: (task: Task) => string | undefined): void {
+  forEachCommit(history, (open) => {
+    const keys = open.flatMap((task) => getKey(task) ?? []);
+    assert.equal(new Set(keys).size, keys.length, `two unfinished tasks have one key among ${keys.join(", ")}`);
+  });
+}
+
+/** @param check gets the unfinished tasks after each commit, in the order of their submission */
+function forEachCommit({ versions }: TaskHistory, check: (open: Task[]) => void): void {
+  const open = new Map<string, Task>();
+  for (const commit of Map.groupBy(versions, ({ revision }) => revision).values()) {
+    for (const { task } of commit.toSorted((a, b) => (a.task.id < b.task.id ? -1 : Number(a.task.id > b.task.id)))) {
+      if (isFinal(task.status)) open.delete(task.id);
+      else open.set(task.id, task);
+    }
+    check([...open.values()]);
   }
 }
 

@@ -28,10 +28,13 @@ export class SimulatedNodes {
   readonly ids: readonly string[];
   readonly #cluster: SimulatedCluster;
   readonly #wrapStore: (store: Store) => Store;
+  readonly #options: object;
   readonly #misroutedShare: number;
   readonly #running = new Map<string, Process>();
 
-  constructor(cluster: SimulatedCluster, count: number, wrapStore: (store: Store) => Store) {
+  /** @param tasks further options of the `tasks` section */
+  constructor(cluster: SimulatedCluster, count: number, wrapStore: (store: Store) => Store, tasks: object) {
+    this.#options = tasks;
     this.ids = Array.from({ length: count }, (_, index) => `node-${index + 1}`);
     this.#cluster = cluster;
     this.#wrapStore = wrapStore;
@@ -51,7 +54,7 @@ export class SimulatedNodes {
       const peers = this.ids.filter((id) => id !== nodeId);
       const { tasks } = createNode(this.#wrapStore(store), {
         nodeId,
-        tasks: options,
+        tasks: { ...options, ...this.#options },
         now: () => simulation.now + skew,
         term: () => cluster.term,
         leaderId: () => (cluster.hasQuorum ? (this.ids[cluster.term % this.ids.length] ?? null) : null),

@@ -2,8 +2,8 @@
  * Applies the deletion pause to finished tasks and the operations log. They grow with every task, so a busy cluster could
  * fill its store during the pause and reject new work. Retention therefore runs while the store is nearly full.
  */
-import type { HealthCheck } from "../../common/health-check.ts";
-import type { NodeServices } from "./context.ts";
+import type { HealthCheck } from "../../../common/health-check.ts";
+import type { NodeServices } from "../context.ts";
 
 /** Leaves the sweep time to catch up before the store rejects tasks. */
 const nearlyFullPercent = 90;

@@ -3,6 +3,10 @@
  * `30 2,14 * * *` when daylight saving time changes, so it evaluates only wall-clock times here. Pure.
  */
 import { Cron } from "croner";
+import { getErrorMessage } from "../../kit/error-message.ts";
+
+export const missedSlotPolicies = ["latest", "skip", "all"] as const;
+export const overlapPolicies = ["allow", "skip"] as const;
 
 /** Returns the first slot after a time, or undefined if there is none. */
 export type SlotFinder = (after: number) => number | undefined;
@@ -16,7 +20,7 @@ const day = 86_400_000;
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
 /** @throws RangeError if the zone is unknown */
-export function getOffsets(timeZone: string): Offsets {
+function getOffsets(timeZone: string): Offsets {
   if (timeZone === "UTC") return () => 0;
   const formatter =
     formatters.get(timeZone) ?? new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
@@ -27,13 +31,39 @@ export function getOffsets(timeZone: string): Offsets {
   };
 }
 
+/** Returns why the expression or the zone is not valid, or undefined. */
+export function validateCron(expression: string, timeZone: string, now: number): string | undefined {
+  try {
+    getOffsets(timeZone);
+  } catch {
+    return `time_zone must be an IANA name such as Europe/Berlin, got ${JSON.stringify(timeZone)}`;
+  }
+  // croner would take it for a date.
+  if (expression.includes(":")) return "cron must be a cron expression; use not_before for a single task";
+  // EventBridge's daily `0 10 * * ? *` would fire hourly.
+  const [second, minute, hour, , month] = splitFields(expression);
+  if ([second, minute, hour, month].some((field) => field?.includes("?")))
+    return "cron may have `?` only as a day. Six fields start with seconds, so omit the year of an EventBridge expression";
+  try {
+    return parseCron(expression, timeZone)(now) === undefined ? "cron matches no future time" : undefined;
+  } catch (error) {
+    return `cron is not valid: ${getErrorMessage(error).replace(/^CronPattern: /, "")}`;
+  }
+}
+
+/** Returns the fields, starting with seconds. */
+function splitFields(expression: string): string[] {
+  const fields = expression.trim().split(/\s+/);
+  return fields.length === 5 ? ["0", ...fields] : fields;
+}
+
 /** @throws if the expression or the zone is not valid */
 export function parseCron(expression: string, timeZone: string): SlotFinder {
   const offsetAt = getOffsets(timeZone);
   const pattern = new Cron(expression, { paused: true, utcOffset: 0 });
   const findWallTime: SlotFinder = (after) => pattern.nextRun(new Date(after))?.getTime();
-  const fields = expression.trim().split(/\s+/);
-  const isHourly = fields[0] === "@hourly" || fields[fields.length === 5 ? 1 : 2] === "*";
+  const [name, , hour = ""] = splitFields(expression);
+  const isHourly = name === "@hourly" || /^(?:\*|0-23)(?:\/1)?$/.test(hour);
   return (after) => (isHourly ? findHourly : findFixed)(findWallTime, offsetAt, after);
 }
 

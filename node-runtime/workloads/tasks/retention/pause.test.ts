@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { DeletionPause } from "../../cluster/deletion-pause.ts";
-import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
-import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
-import { keptRecords } from "./ledger.ts";
-import { createNode, recount, sumLedgers } from "./testing/nodes.ts";
+import { DeletionPause } from "../../../cluster/deletion-pause.ts";
+import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
+import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
+import { keptRecords } from "../ledger.ts";
+import { createNode, recount, sumLedgers } from "../testing/nodes.ts";
 
 const hour = 3_600_000;
 

@@ -1,0 +1,59 @@
+/** When a change of a declared task type has an impact. An unset option has the value for all types. Pure. */
+import { parseDuration } from "../../kit/duration.ts";
+import { toList } from "../../kit/entries.ts";
+import type { Trigger } from "../../kit/impact.ts";
+import { valueAt } from "../../kit/problems.ts";
+import { parseSize } from "../../kit/size.ts";
+import { describeItems, getValues, when } from "../../kit/triggers.ts";
+
+interface Retention {
+  readonly finishedTasks?: string;
+  readonly failedTasks?: string;
+  readonly maxFinishedTasks?: number;
+  readonly maxFailedTasks?: number;
+  readonly maxSize?: string;
+}
+
+export const attemptsLowered = when("lowered", (change) => {
+  const [before, after] = getValues(change, "tasks.retry.maxAttempts");
+  return Number(change.after ?? after) < Number(change.before ?? before);
+});
+
+/** Adding or removing a type can reduce its retention too. */
+export const retentionReduced: Trigger = {
+  label: "the retention of a type is reduced",
+  describe: (change) => {
+    const lists = [change.before, change.after].map((list) => toList<{ name: string; retention: Retention }>(list));
+    const defaults = getValues(change, "tasks.retention") as Retention[];
+    const isReduced = (name: string): boolean => {
+      const [before = [], after = []] = lists.map((list, side) =>
+        measure(list.find((type) => type.name === name)?.retention ?? {}, defaults[side] ?? {}),
+      );
+      return after.some((value, index) => value < (before[index] ?? 0));
+    };
+    const names = new Set(lists.flat().map(({ name }) => name));
+    return describeItems("The retention is reduced for the task type", [...names].filter(isReduced));
+  },
+};
+
+function measure(own: Retention, all: Retention): number[] {
+  const { finishedTasks = "0s", maxFinishedTasks = 0 } = all;
+  return [
+    parseDuration(own.finishedTasks ?? finishedTasks),
+    parseDuration(own.failedTasks ?? all.failedTasks ?? finishedTasks),
+    Math.min(own.maxFinishedTasks ?? Infinity, maxFinishedTasks),
+    Math.min(own.maxFailedTasks ?? Infinity, all.maxFailedTasks ?? maxFinishedTasks),
+    own.maxSize === undefined ? Infinity : parseSize(own.maxSize),
+  ];
+}
+
+function sets(...paths: readonly string[]): (entry: unknown) => boolean {
+  return (entry) => paths.some((path) => Boolean(valueAt(entry, path.split("."))));
+}
+
+export const isSqsQueue = { label: "with `sqs`", matches: sets("sqs") };
+
+export const setsLimits = {
+  label: "with limits",
+  matches: sets("maxQueued", "maxQueuedSize", "retry.maxAttempts", "retention.deleteOnCompletion", "sqs"),
+};
