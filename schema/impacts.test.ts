@@ -284,3 +284,23 @@ for (const [system, ...configs] of ignored) {
     assert.deepEqual([...listSpecImpacts(before, after), ...listNodeImpacts(old, now)], []);
   });
 }
+
+test("a task type's retention is compared with what applied to it before", () => {
+  const type = (retention: object) => [{ name: "a", retention }];
+  const kinds = (from: unknown, to: unknown) => change("tasks.types", from, to).map(({ kind }) => kind);
+  assert.deepEqual(kinds([], type({ failed_tasks: "30d" })), []);
+  assert.deepEqual(kinds(type({ finished_tasks: "1d" }), []), []);
+  assert.deepEqual(kinds([], type({ max_finished_tasks: 10 })), [deletes]);
+  assert.deepEqual(kinds(type({ failed_tasks: "30d" }), type({})), [deletes]);
+  assert.deepEqual(kinds(type({}), type({ delete_on_completion: true })), [deletes]);
+  assert.deepEqual(kinds([{ name: "a", sqs: {} }], []), [revokes]);
+  assert.deepEqual(kinds([{ name: "a", sqs: {} }], [{ name: "a" }]), [revokes]);
+  assert.deepEqual(kinds([{ name: "a", sqs: {} }], [{ name: "a", sqs: { message_retention: "1h" } }]), [deletes]);
+  assert.deepEqual(change("tasks.types", type({ failed_tasks: "30d" }), []), [
+    {
+      kind: deletes,
+      reason:
+        "The retention is reduced for the task type `a`, which deletes its older finished tasks and their results.",
+    },
+  ]);
+});

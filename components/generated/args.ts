@@ -1155,7 +1155,7 @@ export interface TasksArgs {
   priorities?: Input<TasksPrioritiesArgs>;
   retry?: Input<TasksRetryArgs>;
   retention?: Input<TasksRetentionArgs>;
-  /** Task types with settings of their own. Impact: if the retention of a type is reduced, deletes its older finished tasks and their results; if an entry with `sqs` is removed, locks out the clients of its SQS queue. Its messages stay as tasks; if an entry with limits is added, limits or deletes the existing tasks of that type, if it has any (a warning). Apply mode: hot. */
+  /** Task types with settings of their own. Impact: if the retention of a type is reduced, deletes its older finished tasks and their results; if a type loses `sqs`, locks out its clients; if an entry with limits is added, applies them to the existing tasks and clients of that type (a warning). Apply mode: hot. */
   types?: Input<Input<TasksTypesItemArgs>[]>;
   /** Cron schedules. Impact: if an entry is removed, stops its tasks, and forgets a pause (a warning). Apply mode: hot. */
   schedules?: Input<Input<TasksSchedulesItemArgs>[]>;
@@ -1250,7 +1250,7 @@ export interface TasksTypesRetentionItemArgs {
   maxFailedTasks?: Input<number>;
   /** Maximum size of the finished tasks to keep. Range: 1Ki to . Apply mode: hot. */
   maxSize?: Input<string>;
-  /** Deletes a task and its result as soon as it completes. Impact: if enabled, deletes each task and its result on completion. Default: false. Apply mode: hot. */
+  /** Deletes a task and its result as soon as it completes. Default: false. Apply mode: hot. */
   deleteOnCompletion?: Input<boolean>;
 }
 

@@ -145,7 +145,7 @@ export function logPrefix(nodeId: string): string {
 const rankDigits = 4;
 const timeDigits = 16;
 
-function padTime(time: number): string {
+export function padTime(time: number): string {
   return String(Math.max(0, Math.ceil(time))).padStart(timeDigits, "0");
 }
 

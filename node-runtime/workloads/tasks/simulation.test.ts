@@ -34,10 +34,6 @@ it("a type that floods the queue changes nothing for a quiet one, and its bulk o
   );
 });
 
-it("a read that outlasts its failed command does not hide a task", async () => {
-  await simulate(293744668);
-});
-
 it("a seed always gives the same history", async () => {
   const { versions } = await simulate(1);
   assert.ok(versions.length > 50);

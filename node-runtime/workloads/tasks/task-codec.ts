@@ -106,8 +106,9 @@ export function decodeTask(id: string, entries: TaskEntries): StoredTask {
   let claim: Claim | null = null;
   const indexKeys = isOutdated && task.status === "pending" ? [outdatedQueueKey(task)] : [];
   if (entries.claim !== null) {
-    const { attempts, checkAt, token = entries.claim.createRevision, ...stored } = decodeClaim(entries.claim);
-    const { type: _type, bytes: _bytes, source: _source, ...fields } = stored;
+    const { attempts, checkAt, token = entries.claim.createRevision, ...fields } = decodeClaim(entries.claim);
+    // They summarize the task for the counts, and would be outdated if the claim were written again.
+    for (const field of ["type", "bytes", "source"]) Reflect.deleteProperty(fields, field);
     // The state is newer if the claim has ended between the two reads.
     if (attempts !== undefined && token > (task.endedClaim?.token ?? 0))
       task = startAttempt(task, attempts, fields.claimedAt);

@@ -4,9 +4,9 @@ import { duration } from "../../kit/duration.ts";
 import { deletes, locksOut, warns } from "../../kit/impact.ts";
 import { option, type OptionDetails, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { assigned, enabled, entryAdded, entryRemoved, lowered, sizeLowered, when } from "../../kit/triggers.ts";
+import { assigned, entryAdded, entryRemoved, lowered, sizeLowered, when } from "../../kit/triggers.ts";
 import { missedSlotPolicies, overlapPolicies } from "./cron.ts";
-import { attemptsLowered, isSqsQueue, retentionReduced, setsLimits } from "./type-impacts.ts";
+import { attemptsLowered, retentionReduced, setsLimits, sqsRemoved } from "./type-impacts.ts";
 
 export const typeNamePattern = /^[A-Za-z0-9_-][A-Za-z0-9._:-]{0,79}$/;
 export const typeNameMessage =
@@ -67,7 +67,7 @@ const retention = section(
       impact: "list",
     }),
     deleteOnCompletion: hot(z.boolean().default(false), "Deletes a task and its result as soon as it completes.", {
-      impact: deletes(enabled, "each task and its result on completion"),
+      impact: "list",
     }),
   },
 );
@@ -125,8 +125,8 @@ const taskType = section(
 export const types = hot(z.array(taskType).max(1_000).optional(), "Task types with settings of their own.", {
   impact: [
     deletes(retentionReduced, "its older finished tasks and their results"),
-    locksOut(entryRemoved("removed", isSqsQueue), "the clients of its SQS queue. Its messages stay as tasks"),
-    warns(entryAdded("added", setsLimits), "limits or deletes the existing tasks of that type, if it has any"),
+    locksOut(sqsRemoved, "its clients"),
+    warns(entryAdded("added", setsLimits), "applies them to the existing tasks and clients of that type"),
   ],
   entries: { noun: "task type", field: "name" },
   example: [{ name: "email.send", max_queued: 10_000 }],

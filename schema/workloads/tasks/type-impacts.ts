@@ -1,4 +1,5 @@
 /** When a change of a declared task type has an impact. An unset option has the value for all types. Pure. */
+import { isSame, listUncovered } from "../../kit/covers.ts";
 import { parseDuration } from "../../kit/duration.ts";
 import { toList } from "../../kit/entries.ts";
 import type { Trigger } from "../../kit/impact.ts";
@@ -12,6 +13,7 @@ interface Retention {
   readonly maxFinishedTasks?: number;
   readonly maxFailedTasks?: number;
   readonly maxSize?: string;
+  readonly deleteOnCompletion?: boolean;
 }
 
 export const attemptsLowered = when("lowered", (change) => {
@@ -44,16 +46,22 @@ function measure(own: Retention, all: Retention): number[] {
     Math.min(own.maxFinishedTasks ?? Infinity, maxFinishedTasks),
     Math.min(own.maxFailedTasks ?? Infinity, all.maxFailedTasks ?? maxFinishedTasks),
     own.maxSize === undefined ? Infinity : parseSize(own.maxSize),
+    own.deleteOnCompletion === true ? 0 : 1,
   ];
 }
 
-function sets(...paths: readonly string[]): (entry: unknown) => boolean {
-  return (entry) => paths.some((path) => Boolean(valueAt(entry, path.split("."))));
-}
-
-export const isSqsQueue = { label: "with `sqs`", matches: sets("sqs") };
+export const sqsRemoved: Trigger = {
+  label: "a type loses `sqs`",
+  describe: ({ before, after }) => {
+    const [old = [], now = []] = [before, after].map((list) =>
+      toList<{ name: string; sqs?: object }>(list).flatMap(({ name, sqs }) => (sqs ? name : [])),
+    );
+    return describeItems("The SQS queue is removed from the task type", listUncovered(now, old, isSame));
+  },
+};
 
 export const setsLimits = {
   label: "with limits",
-  matches: sets("maxQueued", "maxQueuedSize", "retry.maxAttempts", "retention.deleteOnCompletion", "sqs"),
+  matches: (entry: unknown) =>
+    ["maxQueued", "maxQueuedSize", "retry.maxAttempts", "sqs"].some((path) => valueAt(entry, path.split("."))),
 };

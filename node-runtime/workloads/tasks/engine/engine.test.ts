@@ -93,3 +93,28 @@ it("a task cycle writes seven keys, and its payload once", async (test) => {
   await tasks.service.complete(running?.task.id ?? "", running?.claim?.token ?? 0, jsonNull);
   assert.deepEqual([writes.length, writes.filter((each) => each.includes("marker")).length], [7, 1]);
 });
+
+it("a read that outlasts its failed command does not reach a later round", async (test) => {
+  const store = await openTestStore(test);
+  const { state } = await createNode(store).tasks.service.submit({ type: "build" }, "test");
+  const { id } = state.task;
+  const released = Promise.withResolvers<undefined>();
+  let isSlow = false;
+  const get: Store["get"] = (key, options) => {
+    const reading = store.get(key, options);
+    return isSlow ? released.promise.then(() => reading) : reading;
+  };
+  const { tasks } = createNode(forwardingStore(store, { get }));
+  let loading: Promise<void> | undefined;
+  const failing = tasks.engine.runCommand((queue) => {
+    isSlow = true;
+    loading = queue.reads.loadTask(id);
+    isSlow = false;
+    return Promise.reject(new Error("another read failed"));
+  });
+  await assert.rejects(failing, /another read failed/);
+  await tasks.service.cancel(id, undefined, "test");
+  released.resolve(undefined);
+  await loading;
+  assert.equal((await tasks.service.retry(id, undefined, "test")).task.status, "pending");
+});

@@ -4,6 +4,7 @@ import type { FinalStatus } from "../task.ts";
 import { splitExcess } from "../types/shares.ts";
 import { isDeclared, type PolicyField, type TypePolicy } from "../types/type-policy.ts";
 import { getHistoryBytes, type TypeUsage } from "../types/usage.ts";
+import type { Eviction } from "./space-eviction.ts";
 
 /** Statuses that share their limits. Failed tasks have their own, so that successful ones cannot evict them. */
 export const retentionGroups = [
@@ -25,8 +26,7 @@ export interface RetentionInput {
   readonly retention: TaskSettings["retention"];
   readonly usage: ReadonlyMap<string, TypeUsage>;
   readonly getPolicy: (type: string) => TypePolicy;
-  /** The bytes that one type must free, because the store is filling up. */
-  readonly forSpace: { readonly type: string; readonly bytes: number } | undefined;
+  readonly forSpace: Eviction | undefined;
   readonly now: number;
 }
 

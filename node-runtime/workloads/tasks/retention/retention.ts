@@ -6,13 +6,13 @@ import type { Entry } from "../../../store/store.ts";
 import type { TaskContext } from "../context.ts";
 import type { Declarations } from "../declarations.ts";
 import type { QueueState } from "../engine/queue-state.ts";
-import { dueKey, duePrefix, getPrefixEnd, getTaskIdFromKey, parseIndexValue } from "../layout.ts";
+import { duePrefix, getPrefixEnd, getTaskIdFromKey, padTime, parseIndexValue } from "../layout.ts";
 import { keptRecords, readLedgers } from "../ledger.ts";
 import type { LogTrimmer } from "../operations-log.ts";
 import type { FinalStatus, Task } from "../task.ts";
 import type { RetentionPause } from "./pause.ts";
 import { planRemovals, type Removal, type RetentionGroup, retentionGroups } from "./retention-plan.ts";
-import { logRecordBytes, operationsLog, SpaceEviction } from "./space-eviction.ts";
+import { type Eviction, logRecordBytes, operationsLog, SpaceEviction } from "./space-eviction.ts";
 
 const keysPerStep = 512;
 
@@ -39,6 +39,7 @@ interface IndexedTask {
 
 /** All tasks of a group between two positions, inclusive, in the order of their finish times. */
 interface Page {
+  readonly group: RetentionGroup;
   readonly tasks: readonly IndexedTask[];
   readonly from: string;
   readonly through: string;
@@ -56,11 +57,11 @@ export class Retention {
   }
 
   /** Must be called for each task that finishes. */
-  observe({ id, type, status, finishedAt }: Task): void {
+  observe({ type, status, finishedAt }: Task): void {
     const positions = this.#known?.positions[status === "failed" ? 1 : 0];
     const known = positions?.get(type);
     if (known === undefined || (known !== end && (finishedAt ?? 0) > Number.parseInt(known, 10))) return;
-    positions?.set(type, dueKey("failed", finishedAt ?? 0, id).slice(duePrefix("failed").length, -id.length));
+    positions?.set(type, padTime(finishedAt ?? 0));
   }
 
   /** @returns whether more can be removed immediately */
@@ -70,15 +71,13 @@ export class Retention {
     const [{ sum }] = await Promise.all([readLedgers(store), space.measure()]);
     const records = keptRecords(sum.log);
     const { hasMore, logBytes } = await engine.runCommand(async (queue) => {
-      const plan = (group: RetentionGroup) => this.#plan(queue, group, forSpace);
       const forSpace = this.#eviction.find(queue.usage, Math.max(0, records - minLogRecords) * logRecordBytes);
+      const plan = (group: RetentionGroup) => this.#plan(queue, group, forSpace);
       const pages = await Promise.all(retentionGroups.map((group) => this.#readPage(queue, group, plan(group))));
       return () => {
         // The round's other commands may have changed the counts.
-        const plans = retentionGroups.map(plan);
-        const more = retentionGroups.map((group, index) => this.#remove(queue, group, plans[index], pages[index]));
-        const logBytes = forSpace?.type === operationsLog ? forSpace.bytes : 0;
-        return { hasMore: more.includes(true), logBytes };
+        const more = pages.map((page) => page !== undefined && this.#remove(queue, page, plan(page.group)));
+        return { hasMore: more.includes(true), logBytes: forSpace?.type === operationsLog ? forSpace.bytes : 0 };
       };
     });
     const forSpace = logBytes === 0 ? Infinity : records - Math.ceil(logBytes / logRecordBytes);
@@ -93,11 +92,7 @@ export class Retention {
   }
 
   /** Returns the removals that may find a task. */
-  #plan(
-    queue: QueueState,
-    group: RetentionGroup,
-    forSpace: { type: string; bytes: number } | undefined,
-  ): Map<string, Removal> {
+  #plan(queue: QueueState, group: RetentionGroup, forSpace: Eviction | undefined): Map<string, Removal> {
     const { settings, declarations, now } = this.#deps;
     // A new config may lower the default and give a type a longer retention at once.
     if (!declarations.areApplied(queue)) return new Map();
@@ -105,7 +100,9 @@ export class Retention {
     const input = { retention: settings().retention, usage: queue.usage.byType, getPolicy, forSpace, now: now() };
     const removals = planRemovals(input, group);
     const positions = this.#getPositions(queue, group);
-    for (const type of positions.keys()) if (!removals.has(type)) positions.delete(type);
+    // A type with a limit of 0 would otherwise scan the whole index for each task.
+    for (const type of positions.keys())
+      if (!removals.has(type) && !queue.limits.policies.has(type)) positions.delete(type);
     return new Map([...removals].filter(([type, removal]) => applies(removal, positions.get(type) ?? "0")));
   }
 
@@ -128,18 +125,12 @@ export class Retention {
       return tasks;
     };
     const tasks = (await Promise.all(group.statuses.map(read))).flat().filter(({ position }) => position <= through);
-    return { tasks: tasks.sort((a, b) => (a.position < b.position ? -1 : 1)), from, through };
+    return { group, tasks: tasks.sort((a, b) => (a.position < b.position ? -1 : 1)), from, through };
   }
 
   /** @returns whether a removal continues after the page */
-  #remove(
-    queue: QueueState,
-    group: RetentionGroup,
-    removals: Map<string, Removal> | undefined,
-    page: Page | undefined,
-  ): boolean {
-    if (removals === undefined || page === undefined) return false;
-    const positions = this.#getPositions(queue, group);
+  #remove(queue: QueueState, page: Page, removals: Map<string, Removal>): boolean {
+    const positions = this.#getPositions(queue, page.group);
     for (const type of removals.keys()) if ((positions.get(type) ?? "") < page.from) removals.delete(type);
     for (const { status, entry, position } of page.tasks) {
       const { type, bytes, digest } = parseIndexValue(entry.value);

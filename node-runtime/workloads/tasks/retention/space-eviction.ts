@@ -16,6 +16,12 @@ const marginShare = 0.02;
 /** etcd frees the space of deleted tasks only when it compacts. Meanwhile, much smaller types keep their history. */
 const settleMilliseconds = 10_000;
 
+/** The bytes that one type must free. */
+export interface Eviction {
+  readonly type: string;
+  readonly bytes: number;
+}
+
 export class SpaceEviction {
   readonly #deps: Pick<TaskContext, "space" | "log" | "now">;
   #latest: { readonly type: string; readonly size: number; readonly at: number } | undefined;
@@ -28,7 +34,7 @@ export class SpaceEviction {
    * Returns the largest type that has history, and how much of it must go, if any.
    * @param logBytes of the records that the log can give up
    */
-  find(usage: Usage, logBytes: number): { type: string; bytes: number } | undefined {
+  find(usage: Usage, logBytes: number): Eviction | undefined {
     const { space, log, now } = this.#deps;
     const free = Math.max(0, space.getFreeBytes(usage) - marginShare * space.capacityBytes);
     let largest = { type: operationsLog, size: logBytes };

@@ -6,109 +6,84 @@ import { ignoreStoreErrors, maxTypeLabels, otherTypes } from "../metrics.ts";
 import { taskStatuses } from "../task.ts";
 import { getShare } from "./shares.ts";
 import { isDeclared, isHeld, type TypePolicy } from "./type-policy.ts";
-import { getHistoryBytes, type TypeUsage } from "./usage.ts";
+import { getHistoryBytes, sumUsage, type TypeUsage } from "./usage.ts";
 
 /** How long a scrape waits for the counts by type. */
 const scrapeWaitMilliseconds = 5_000;
 
-interface TypeState {
+/** One type, or all others. */
+interface Row {
   readonly type: string;
   readonly usage: TypeUsage;
-  readonly policy: TypePolicy;
+  readonly held: boolean;
+  readonly heldTasks: number;
+  readonly queueRatio: number;
+  readonly oldestSeconds: number;
 }
 
 export function registerTypeGauges(metrics: Metrics, deps: TaskContext): void {
-  const { counts, policies, reader, settings, now } = deps;
-  const readLabels = oncePerScrape(async () => {
-    const stored = await policies.all();
-    const all = [...(await counts.current(undefined, scrapeWaitMilliseconds))].map(([type, usage]): TypeState => ({
-      type,
-      usage: { ...usage },
-      policy: stored.get(type) ?? {},
-    }));
-    const rank = ({ usage, policy }: TypeState): number =>
-      policy.declared === undefined ? usage.pending + usage.running + usage.scheduled : Number.MAX_SAFE_INTEGER;
-    all.sort((a, b) => rank(b) - rank(a) || (a.type < b.type ? -1 : 1));
-    const getLabel = ({ type, policy }: TypeState, index: number): string =>
-      index < maxTypeLabels || policy.declared !== undefined ? type : otherTypes;
-    return { all, byLabel: Map.groupBy(all, getLabel) };
-  });
-  const collect = (
-    gauge: { reset: () => void },
-    set: (type: string, states: TypeState[], all: TypeState[]) => unknown,
-  ) =>
+  const read = oncePerScrape(() => readRows(deps));
+  const collect = (gauge: { reset: () => void }, set: (row: Row) => void): Promise<void> =>
     ignoreStoreErrors(async () => {
       // A scrape must not wait for the scan after a start.
-      if (!counts.isComplete) return;
-      const { all, byLabel } = await readLabels();
-      gauge.reset();
-      await Promise.all([...byLabel].map(([type, states]) => set(type, states, all)));
+      const rows = deps.counts.isComplete ? await read() : undefined;
+      if (rows !== undefined) gauge.reset();
+      rows?.forEach(set);
     });
   metrics.gauge(taskMetrics.byType, (gauge) =>
-    collect(gauge, (type, states) => {
-      for (const status of taskStatuses)
-        gauge.set(
-          { type, status },
-          sum(states, (usage) => usage[status]),
-        );
+    collect(gauge, ({ type, usage }) => {
+      for (const status of taskStatuses) gauge.set({ type, status }, usage[status]);
     }),
   );
   metrics.gauge(taskMetrics.typeBytes, (gauge) =>
-    collect(gauge, (type, states) => {
-      gauge.set(
-        { type, state: "unfinished" },
-        sum(states, (usage) => usage.openBytes),
-      );
-      gauge.set({ type, state: "finished" }, sum(states, getHistoryBytes));
+    collect(gauge, ({ type, usage }) => {
+      gauge.set({ type, state: "unfinished" }, usage.openBytes);
+      gauge.set({ type, state: "finished" }, getHistoryBytes(usage));
     }),
   );
-  metrics.gauge(taskMetrics.deadLetters, (gauge) =>
-    collect(gauge, (type, states) => {
-      gauge.set(
-        { type },
-        sum(states, (usage) => usage.deadLetters),
-      );
-    }),
-  );
-  metrics.gauge(taskMetrics.typeHeld, (gauge) =>
-    collect(gauge, (type, states) => {
-      gauge.set({ type }, Number(states.every(({ policy }) => isHeld(policy))));
-    }),
-  );
+  for (const [definition, select] of [
+    [taskMetrics.deadLetters, (row: Row) => row.usage.deadLetters],
+    [taskMetrics.typeHeld, (row: Row) => Number(row.held)],
+    [taskMetrics.typeQueueUsage, (row: Row) => row.queueRatio],
+    [taskMetrics.oldestPending, (row: Row) => row.oldestSeconds],
+  ] as const) {
+    metrics.gauge(definition, (gauge) =>
+      collect(gauge, (row) => {
+        gauge.set({ type: row.type }, select(row));
+      }),
+    );
+  }
   metrics.gauge(taskMetrics.held, (gauge) =>
     ignoreStoreErrors(async () => {
-      if (!counts.isComplete) return;
-      const held = (await readLabels()).all.filter(({ policy }) => isHeld(policy));
-      gauge.set(sum(held, (usage) => usage.pending));
-    }),
-  );
-  metrics.gauge(taskMetrics.typeQueueUsage, (gauge) =>
-    collect(gauge, (type, states, all) => {
-      const free = settings().maxQueued - sum(all, (usage) => usage.queued);
-      const getRatio = ({ usage: { queued }, policy }: TypeState): number => {
-        const share = isDeclared(policy, "maxQueued") ? free + queued : getShare(free, queued);
-        return queued / Math.max(1, Math.min(share, policy.maxQueued ?? Infinity));
-      };
-      gauge.set(
-        { type },
-        states.map(getRatio).reduce((a, b) => Math.max(a, b)),
-      );
-    }),
-  );
-  metrics.gauge(taskMetrics.oldestPending, (gauge) =>
-    collect(gauge, async (type, states) => {
-      const waiting = states.filter(
-        ({ usage, policy }) => usage.pending > 0 && (type !== otherTypes || !isHeld(policy)),
-      );
-      const types = new Set(waiting.map((state) => state.type));
-      const read = () =>
-        type === otherTypes ? reader.oldestPending((each) => types.has(each)) : reader.oldestPendingOfType(type);
-      const oldest = types.size === 0 ? null : await read();
-      gauge.set({ type }, oldest === null ? 0 : Math.max(0, now() - oldest.task.queuedAt) / 1000);
+      if (deps.counts.isComplete) gauge.set((await read()).reduce((sum, { heldTasks }) => sum + heldTasks, 0));
     }),
   );
 }
 
-function sum(states: readonly TypeState[], read: (usage: TypeUsage) => number): number {
-  return states.reduce((total, { usage }) => total + read(usage), 0);
+async function readRows({ counts, policies, reader, settings, now }: TaskContext): Promise<Row[]> {
+  const stored = await policies.all();
+  const getPolicy = (type: string): TypePolicy => stored.get(type) ?? {};
+  const all = [...(await counts.current(undefined, scrapeWaitMilliseconds))];
+  const rank = ([type, { pending, running, scheduled }]: [string, TypeUsage]): number =>
+    getPolicy(type).declared === undefined ? pending + running + scheduled : Number.MAX_SAFE_INTEGER;
+  all.sort((a, b) => rank(b) - rank(a) || (a[0] < b[0] ? -1 : 1));
+  const free = settings().maxQueued - all.reduce((sum, [, { queued }]) => sum + queued, 0);
+  const getQueueRatio = ([type, { queued }]: [string, TypeUsage]): number => {
+    const share = isDeclared(getPolicy(type), "maxQueued") ? free + queued : getShare(free, queued);
+    return queued / Math.max(1, Math.min(share, getPolicy(type).maxQueued ?? Infinity));
+  };
+  const toRow = async ([type, members]: [string, typeof all]): Promise<Row> => {
+    const usage = sumUsage(members.map(([, each]) => each));
+    const held = members.filter(([name]) => isHeld(getPolicy(name)));
+    const heldTasks = held.reduce((sum, [, { pending }]) => sum + pending, 0);
+    const queueRatio = members.map(getQueueRatio).reduce((a, b) => Math.max(a, b));
+    const names = new Set(members.flatMap(([name]) => (isHeld(getPolicy(name)) ? [] : name)));
+    const readOldest = () =>
+      type === otherTypes ? reader.oldestPending((name) => names.has(name)) : reader.oldestPendingOfType(type);
+    const oldest = usage.pending === 0 ? null : await readOldest();
+    const oldestSeconds = oldest === null ? 0 : Math.max(0, now() - oldest.task.queuedAt) / 1000;
+    return { type, usage, held: names.size === 0, heldTasks, queueRatio, oldestSeconds };
+  };
+  const hasLabel = (type: string, index: number): boolean => index < maxTypeLabels || !!getPolicy(type).declared;
+  return Promise.all([...Map.groupBy(all, ([type], index) => (hasLabel(type, index) ? type : otherTypes))].map(toRow));
 }

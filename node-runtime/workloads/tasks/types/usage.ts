@@ -67,3 +67,9 @@ export class Usage {
 export function getHistoryBytes({ finishedBytes, failedBytes }: TypeUsage): number {
   return finishedBytes + failedBytes;
 }
+
+export function sumUsage(all: readonly TypeUsage[]): TypeUsage {
+  const sum = { ...noUsage };
+  for (const amount of Object.keys(sum) as Amount[]) for (const usage of all) sum[amount] += usage[amount];
+  return sum;
+}
