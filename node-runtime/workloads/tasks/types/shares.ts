@@ -1,7 +1,7 @@
 /** How the types share a limit: the one that takes the most gives way first. Pure. */
 
 /** A type may take this many times what stays free, which is 90% of what the others leave. */
-export const shareFactor = 9;
+const shareFactor = 9;
 
 /**
  * Returns how much a type may have in all. Something always stays free for a type that has less.

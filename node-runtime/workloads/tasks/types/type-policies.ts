@@ -89,8 +89,8 @@ function withoutUnset<Value extends object>(value: Value): Value {
 /** Returns what the config decides about a field. */
 function select(policy: TypePolicy, field: PolicyField): object {
   if (field !== "queue" || policy.queue === undefined) return withoutUnset({ value: policy[field] });
-  const { tags: _tags, modifiedAt: _modifiedAt, maxBytes: _maxBytes, ...declared } = policy.queue;
-  return withoutUnset({ ...declared, redrive: { ...getRedrivePolicy(policy), arn: undefined } });
+  const redrive = { ...getRedrivePolicy(policy), arn: undefined };
+  return withoutUnset({ ...policy.queue, tags: undefined, modifiedAt: undefined, maxBytes: undefined, redrive });
 }
 
 function getAction(current: TypePolicy, next: TypePolicy): Action {
