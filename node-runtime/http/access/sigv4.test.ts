@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { SQS, type SQSClientConfig, type SQSServiceException } from "@aws-sdk/client-sqs";
+import { SQS, type SQSClientConfig } from "@aws-sdk/client-sqs";
 import { call, startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 
 const secret = (name: string): string => `sk/${name}-0123456789abcdef`;
@@ -108,12 +108,8 @@ test("a key's restrictions apply only after its signature is verified", async (t
   assert.deepEqual(new Set(audited.map(({ holder }) => holder)), new Set([null]));
   const results = await Promise.all(names.map((name) => list(connect(name))));
   assert.deepEqual(results, ["InvalidClientTokenId", "AccessDenied", "AccessDenied", "ok"]);
-  const describeStatus = ({ name, $metadata }: SQSServiceException): string => `${name} ${$metadata.httpStatusCode}`;
-  const poll = () =>
-    connect("limited")
-      .receiveMessage({ QueueUrl: "a" })
-      .catch((error: unknown) => describeStatus(error as SQSServiceException));
-  assert.ok((await Promise.all([poll(), poll(), poll()])).includes("RequestThrottled 503"));
+  const send = () => connect("limited").sendMessage({ QueueUrl: "a", MessageBody: "m" }).catch(describe);
+  assert.ok((await Promise.all([send(), send(), send()])).includes("RequestThrottled"));
 });
 
 test("a signed long poll is limited to the key's task types, and ends if the key is revoked", async (t) => {

@@ -39,7 +39,7 @@ export class Declarations {
       if (this.areApplied(queue)) return () => undefined;
       const wanted = new Map(settings.schedules?.map((each) => [getScheduleId(each), toScheduleSpec(each)]));
       const ids = new Set([...wanted.keys(), ...(await schedules.list()).keys()]);
-      for (const id of ids) await schedules.load(queue, id);
+      await Promise.all([...ids].map((id) => schedules.load(queue, id)));
       return () => {
         this.#applyTypes(queue, settings);
         for (const id of ids) {

@@ -87,7 +87,7 @@ describe("a batch", () => {
       [[good], 400, "invalid-request", /tasks\[1\]: an earlier task/],
       [[{ type: "a", payload: "x".repeat(2000) }], 413, "body-too-large", /tasks\[1\]: payload/],
       [[{ type: "a", idempotency_key: "used", priority: 1 }], 409, "conflict", /used/],
-      [[{ type: "a" }, { type: "a" }], 429, "queue-full", /3 more/],
+      [[{ type: "a" }, { type: "a" }], 429, "queue-full", /is 3 \(tasks.max_queued\), and this would need 4/],
       [[{ type: "b" }], 403, "forbidden", /only for tasks of type a/],
     ] as const) {
       const response = await call(app, "POST", `${base}/batch`, { tasks: [good, ...others] }, "a");

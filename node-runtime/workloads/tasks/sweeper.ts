@@ -93,11 +93,10 @@ export class Sweeper {
     const { declarations, retention, now } = this.#deps;
     let next = Infinity;
     if (this.#isActive) await declarations.apply();
-    for (let isRetaining = withRetention, hasMore = true; hasMore && this.#isActive;) {
+    for (let hasMore = true; hasMore && this.#isActive;) {
       next = await this.#nextDue();
       const hasProcessed = next <= now() && (await this.#processDue());
-      isRetaining &&= await retention.step();
-      hasMore = hasProcessed || isRetaining;
+      hasMore = (withRetention && (await retention.step())) || hasProcessed;
     }
     return next;
   }

@@ -15,16 +15,24 @@ export const typeNameMessage =
 const name = () => z.string().regex(typeNamePattern, typeNameMessage);
 const taskCount = (min: number) => z.int().min(min).max(10_000_000).optional();
 
+type Details = Omit<OptionDetails, "description" | "apply">;
+
+const harmless: Details = { impact: "none" };
+
 /** The owner of the tasks applies every declaration without a restart. */
-function hot<Schema extends z.ZodType>(schema: Schema, description: string, details: Partial<OptionDetails> = {}) {
-  return option(schema, { description, apply: "hot", impact: "none", ...details });
+function hot<Schema extends z.ZodType>(schema: Schema, description: string, details: Details) {
+  return option(schema, { description, apply: "hot", ...details });
 }
 
 const rateLimit = section(
   { title: "Rate limit of a type", description: "How many tasks of the type may be claimed in each period." },
   {
-    limit: hot(z.int().min(1).max(1_000_000_000), "Claims in each period.", { unit: "claims", example: 600 }),
-    period: hot(duration({ min: "100ms", max: "24h" }), "Length of the period.", { example: "1m" }),
+    limit: hot(z.int().min(1).max(1_000_000_000), "Claims in each period.", {
+      unit: "claims",
+      example: 600,
+      impact: "none",
+    }),
+    period: hot(duration({ min: "100ms", max: "24h" }), "Length of the period.", { example: "1m", impact: "none" }),
   },
 );
 
@@ -36,9 +44,15 @@ const retry = section(
       "The default and the maximum number of attempts. With `dead_letter_queue`, also the receives of an SQS message, which are 10 by default.",
       { unit: "attempts", example: 10, impact: locksOut(attemptsLowered, "clients that request more attempts") },
     ),
-    delay: hot(duration({ min: "0s", max: "1h" }).optional(), "Delay before the first retry.", { example: "10s" }),
-    backoff: hot(z.number().min(1).max(10).optional(), "Factor by which the delay grows.", { example: 3 }),
-    maxDelay: hot(duration({ min: "0s", max: "24h" }).optional(), "Maximum delay.", { example: "1h" }),
+    delay: hot(duration({ min: "0s", max: "1h" }).optional(), "Delay before the first retry.", {
+      example: "10s",
+      impact: "none",
+    }),
+    backoff: hot(z.number().min(1).max(10).optional(), "Factor by which the delay grows.", {
+      example: 3,
+      impact: "none",
+    }),
+    maxDelay: hot(duration({ min: "0s", max: "24h" }).optional(), "Maximum delay.", { example: "1h", impact: "none" }),
   },
 );
 
@@ -81,6 +95,7 @@ const sqs = section(
     visibilityTimeout: hot(
       duration({ min: "0s", max: "12h" }).default("30s"),
       "How long a received message is hidden.",
+      harmless,
     ),
     messageRetention: hot(duration({ min: "1m", max: "14d" }).default("4d"), "How long a message may wait.", {
       impact: deletes(
@@ -88,9 +103,17 @@ const sqs = section(
         "older messages",
       ),
     }),
-    delay: hot(duration({ min: "0s", max: "15m" }).default("0s"), "How long a new message is hidden."),
-    receiveWait: hot(duration({ min: "0s", max: "20s" }).default("0s"), "How long a receive waits by default."),
-    contentBasedDeduplication: hot(z.boolean().default(false), "Deduplicates a FIFO queue's messages by their bodies."),
+    delay: hot(duration({ min: "0s", max: "15m" }).default("0s"), "How long a new message is hidden.", harmless),
+    receiveWait: hot(
+      duration({ min: "0s", max: "20s" }).default("0s"),
+      "How long a receive waits by default.",
+      harmless,
+    ),
+    contentBasedDeduplication: hot(
+      z.boolean().default(false),
+      "Deduplicates a FIFO queue's messages by their bodies.",
+      harmless,
+    ),
   },
 );
 
@@ -101,6 +124,7 @@ const taskType = section(
     concurrency: hot(z.int().min(1).max(1_000_000).optional(), "Maximum number of running tasks.", {
       unit: "tasks",
       example: 10,
+      impact: "none",
     }),
     rateLimit: rateLimit.optional(),
     maxQueued: hot(taskCount(1), "Maximum number of pending and scheduled tasks, including the type's dead letters.", {
@@ -139,18 +163,27 @@ const schedule = section(
     name: hot(name(), "Unique among the schedules of the type.", { example: "nightly", impact: "list" }),
     cron: hot(z.string().min(1).max(200), "Five fields, or six with seconds first, or a name such as `@daily`.", {
       example: "30 6 * * MON-FRI",
+      impact: "none",
     }),
-    timeZone: hot(z.string().min(1).max(64).default("UTC"), "An IANA name, such as `Europe/Berlin`."),
-    missedSlots: hot(z.enum(missedSlotPolicies).default("latest"), "Which slots fire after an outage."),
+    timeZone: hot(z.string().min(1).max(64).default("UTC"), "An IANA name, such as `Europe/Berlin`.", harmless),
+    missedSlots: hot(z.enum(missedSlotPolicies).default("latest"), "Which slots fire after an outage.", harmless),
     overlap: hot(
       z.enum(overlapPolicies).default("allow"),
       "Whether a slot fires while the previous task is unfinished.",
+      harmless,
     ),
     payload: hot(z.record(z.string(), z.unknown()).optional(), "The payload of each task. It is not secret.", {
       example: { format: "pdf" },
+      impact: "none",
     }),
-    priority: hot(z.int().min(-1000).max(1000).optional(), "The priority of each task.", { example: 7 }),
-    timeout: hot(duration({ min: "1s", max: "365d" }).optional(), "The time limit of an attempt.", { example: "1h" }),
+    priority: hot(z.int().min(-1000).max(1000).optional(), "The priority of each task.", {
+      example: 7,
+      impact: "none",
+    }),
+    timeout: hot(duration({ min: "1s", max: "365d" }).optional(), "The time limit of an attempt.", {
+      example: "1h",
+      impact: "none",
+    }),
   },
 );
 

@@ -69,6 +69,7 @@ test("finds each checked option at the right position in a node's file", () => {
       "tasks.default_deadline",
       "tasks.retention.failed_tasks",
       "tasks.retention.max_failed_tasks",
+      "tasks.retention.max_size",
       "inference.limits.max_output_tokens",
       "vectors.replication_factor",
       "vectors.cache.metadata",

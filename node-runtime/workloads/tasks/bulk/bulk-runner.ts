@@ -1,7 +1,7 @@
 /** Works through the bulk operations on the owner. They take turns, and each step commits its changes with its position. */
 import { logFirstFailure, Loop } from "../../../common/loop.ts";
 import type { TaskContext } from "../context.ts";
-import type { QueueState } from "../engine/queue-state.ts";
+import { NotCountedError, type QueueState } from "../engine/queue-state.ts";
 import { endedBulkPrefix, getTaskIdFromKey, runningBulkPrefix } from "../layout.ts";
 import { hasCode } from "../problems.ts";
 import { applyOperation, isEager } from "./bulk-actions.ts";
@@ -19,8 +19,6 @@ const endedRetentionMilliseconds = 7 * 86_400_000;
 export class BulkRunner {
   readonly #deps: TaskContext;
   #loop: Loop | undefined;
-  /** Whether an operation has been staged that the store may not have yet. */
-  #isWoken = false;
 
   constructor(deps: TaskContext) {
     this.#deps = deps;
@@ -38,7 +36,6 @@ export class BulkRunner {
   }
 
   wake(): void {
-    this.#isWoken = true;
     this.start();
     this.#loop?.wake();
   }
@@ -47,8 +44,8 @@ export class BulkRunner {
     const { store, engine, settings, isPassive, ownership } = this.#deps;
     const { sweepInterval } = settings();
     if (isPassive() || ownership.remote !== undefined) return sweepInterval;
-    if (this.#isWoken) await engine.inFlight;
-    this.#isWoken = false;
+    // The store may not have the operation yet that has woken it.
+    await engine.inFlight;
     const startedAt = performance.now();
     let hasProgress = false;
     for (const operation of await readBulkOperations(store, runningBulkPrefix))
@@ -68,6 +65,8 @@ export class BulkRunner {
     const positions = page.positions.slice(0, tasksPerStep);
     const isWhole = positions.length === page.positions.length;
     const next = await engine.runCommand(async (queue) => {
+      // A limit could need the counts in the middle of the step.
+      if (read.action === "retry" && !queue.isCounted) throw new NotCountedError();
       await Promise.all(positions.map((each) => queue.reads.loadTask(getTaskIdFromKey(each), destination)));
       return () => {
         const current = queue.bulkOperations.get(id);
@@ -125,14 +124,9 @@ function passPage(
 ): BulkOperation {
   if (more) return { ...operation, position: last };
   const remaining = operation.remaining.slice(1);
+  const state = remaining.length === 0 ? "completed" : "running";
   const reason = operation.skipped === 0 ? undefined : operation.reason;
-  return {
-    ...operation,
-    position: undefined,
-    remaining,
-    reason,
-    state: remaining.length === 0 ? "completed" : "running",
-  };
+  return { ...operation, position: undefined, remaining, state, reason };
 }
 
 function hasMoved(before: BulkOperation, after: BulkOperation): boolean {

@@ -63,7 +63,7 @@ it("a retry skips what it cannot change, and waits for room in the queue", async
   await until(
     "the retry waits",
     10_000,
-    async () => /its limit of 3/.exec((await tasks.bulk.get(id)).reason ?? "") ?? undefined,
+    async () => /its limit of waiting tasks is 3/.exec((await tasks.bulk.get(id)).reason ?? "") ?? undefined,
   );
   assert.equal((await finishAll(app, "a")).length, 2);
   assert.partialDeepStrictEqual(await finish(id), { state: "completed", changed: 3, skipped: 1 });

@@ -7,7 +7,7 @@ import type { QueueState } from "../engine/queue-state.ts";
 import { policyPrefix } from "../layout.ts";
 import { declaredProblem } from "../problems.ts";
 import type { Action } from "../task.ts";
-import { decodePolicy, getRedrivePolicy, isHeld, type PolicyField, type TypePolicy } from "./type-policy.ts";
+import { decodePolicy, isHeld, type PolicyField, type TypePolicy } from "./type-policy.ts";
 import { getSettingName } from "./type-settings.ts";
 
 /** Health checks and metrics read all of them. */
@@ -89,8 +89,13 @@ function withoutUnset<Value extends object>(value: Value): Value {
 /** Returns what the config decides about a field. */
 function select(policy: TypePolicy, field: PolicyField): object {
   if (field !== "queue" || policy.queue === undefined) return withoutUnset({ value: policy[field] });
-  const redrive = { ...getRedrivePolicy(policy), arn: undefined };
-  return withoutUnset({ ...policy.queue, tags: undefined, modifiedAt: undefined, maxBytes: undefined, redrive });
+  return withoutUnset({
+    ...policy.queue,
+    tags: undefined,
+    modifiedAt: undefined,
+    maxBytes: undefined,
+    redrive: undefined,
+  });
 }
 
 function getAction(current: TypePolicy, next: TypePolicy): Action {
