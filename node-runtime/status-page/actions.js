@@ -12,7 +12,7 @@ import { requestPoll } from "./poller.js";
  * @property {() => Promise<string>} run resolves to a message for the user
  */
 
-/** The node rejected a request of an action. The message is for the user. */
+/** The node rejected a request of an action. The message is for the user, and the cause is the HTTP status. */
 export class RejectedError extends Error {}
 
 /** The names of the running actions. A double click must not send a request twice. @type {Set<string>} */
@@ -30,7 +30,8 @@ export async function send(path, body = {}) {
   const response = await client.post(path, body);
   if (response.ok) return response.body;
   if (response.status === 401 && !client.hasCredential) throw new RejectedError("Sign in first.");
-  throw new RejectedError(response.status === 403 ? `Permission denied: ${response.detail}` : response.detail);
+  const message = response.status === 403 ? `Permission denied: ${response.detail}` : response.detail;
+  throw new RejectedError(message, { cause: response.status });
 }
 
 /**

@@ -98,12 +98,13 @@ export function formatName(name) {
 }
 
 /**
- * Keeps the end of an ID. The start is a timestamp, which many IDs share.
+ * Keeps the end of a version 7 UUID's timestamp, and its own end. The tasks of a batch share the former, and the tasks of a
+ * schedule share the latter.
  *
  * @param {string} id
  */
 export function shortId(id) {
-  return id.length > 12 ? `…${id.slice(-8)}` : id;
+  return id.length > 12 ? `…${id.slice(9, 13)}…${id.slice(-4)}` : id;
 }
 
 /**

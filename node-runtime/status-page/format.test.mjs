@@ -64,9 +64,14 @@ test("check details get the unit from their name's suffix", () => {
   }
 });
 
-test("formats names as words and shortens long IDs to their end", () => {
+test("formats names as words and shortens long IDs", () => {
   assert.equal(formatName("maintenance-enable"), "Maintenance enable");
   assert.equal(formatName(""), "");
-  assert.equal(shortId("0198c7de-1111-7222-8333-444455556666"), "…55556666");
+  assert.equal(shortId("0198c7de-1111-7222-8333-444455556666"), "…1111…6666");
+  assert.equal(
+    shortId("0198c7de-fb71-7222-8333-444455556666"),
+    "…fb71…6666",
+    "the schedule's next task, a minute later",
+  );
   assert.equal(shortId("short"), "short");
 });

@@ -60,7 +60,9 @@ export class PagedList {
     if (response.ok) {
       const items = /** @type {Item[]} */ (response.body[field]);
       const next = response.body.next ?? response.body.next_cursor;
-      this.#show(items, () => [items.length === 0 ? hint(empty) : build(items)], next?.toString());
+      // The API limits how many items it scans for one page.
+      const note = next ? "No matches so far. Next continues the search." : empty;
+      this.#show([items, note], () => [items.length === 0 ? hint(note) : build(items)], next?.toString());
     } else {
       this.#show(response.detail, () => [element("p", { role: "alert", class: "failure" }, response.detail)]);
     }

@@ -36,11 +36,23 @@ async function startTask(
   return [`/api/v1/tasks/${String(id)}`, claimed?.claim.fencing_token ?? assert.fail()];
 }
 
-async function failTask(node: NodeProcess, type: string): Promise<string> {
-  const [path, token] = await startTask(node, { type });
-  await node.call(`${path}/fail`, { fencing_token: token, error: "broken", retryable: false });
+async function failTask(node: NodeProcess, type: string, error = "broken", labels = {}): Promise<string> {
+  const [path, token] = await startTask(node, { type, labels });
+  await node.call(`${path}/fail`, { fencing_token: token, error, retryable: false });
   return path;
 }
+
+async function createDeadLetter(node: NodeProcess, type: string, queue: string): Promise<string> {
+  await node.call(`/api/v1/task-types/${type}`, { dead_letter_queue: queue }, "PATCH");
+  const [path, token] = await startTask(node, { type, max_attempts: 1 });
+  await node.call(`${path}/fail`, { fencing_token: token, error: "broken" });
+  return path;
+}
+
+const admin = "admin-token-4f1d0c7be2a95836";
+const submitter = "submit-key-0c4d962b8e3715fa";
+const teamKey = { key: submitter, name: "shop", permissions: ["submitter"], task_types: ["mail"] };
+const teamConfig = { security: { auth: { enabled: true }, admin_token: admin, api_keys: [teamKey] } };
 
 test("opens, retries and cancels a task, and shows all its fields as text", async () => {
   await using node = await startNode();
@@ -160,7 +172,7 @@ test("pauses and resumes a type, filters by it, and retries its failed tasks", a
   await clickAndConfirm(page, "Pause mail:eu");
   await expectText(page, "#type-list .mark", "paused");
   await clickAndConfirm(page, "Retry failed tasks of mail:eu");
-  await expectText(page, "#type-outcome", "Requeued 2 tasks of mail:eu.");
+  await expectText(page, "#bulk-list td", "2 changed, 0 skipped");
   const states = await Promise.all(paths.map(async (path) => (await node.call(path))["status"]));
   assert.deepEqual(states, ["pending", "pending", "failed"]);
   const claim = async () => ((await node.call("/api/v1/tasks/claim", { worker_id: "w" }))["tasks"] as unknown[]).length;
@@ -175,8 +187,8 @@ test("pauses and resumes a type, filters by it, and retries its failed tasks", a
   await page.context().close();
 });
 
-test("retries more failed tasks than fit in one request", async () => {
-  await using node = await startNode();
+test("retries more failed tasks than fit in one request, without tasks:manage", async () => {
+  await using node = await startNode(teamConfig);
   const submissions = Array.from({ length: 501 }, () => ({ type: "mail" }));
   await node.call("/api/v1/tasks/batch", { tasks: submissions });
   for (let failed = 0; failed < submissions.length;) {
@@ -187,6 +199,7 @@ test("retries more failed tasks than fit in one request", async () => {
     failed += (await Promise.all(reports)).length;
   }
   const { page } = await openPage(browser, node.url);
+  await signIn(page, submitter);
   await clickAndConfirm(page, "Retry failed tasks of mail");
   await expectText(page, "#type-outcome", "Requeued 501 tasks of mail.");
   await expectText(page, "[data-state=pending]", "501 pending");
@@ -209,25 +222,21 @@ test("lists the limits of a type and its schedules, and opens a schedule's last 
   const watched = await openPage(browser, node.url);
   const { page } = watched;
   await expectText(page, "#type-list td", "2 at a time, 10 per 30 s");
-  await page.locator("#schedule-list button").waitFor();
+  await page.locator("#schedule-list .link").waitFor();
   const cells = await page.locator("#schedule-list tr:first-child td").allTextContents();
-  assert.deepEqual(cells, ["nightly", "report", "0 3 * * *", "Asia/Tokyo", "paused", "–", "–"]);
+  assert.deepEqual(cells, ["nightly", "report", "0 3 * * *", "Asia/Tokyo", "paused", "–", "–", "ResumeRun now"]);
   await assertInert(watched);
-  await page.locator("#schedule-list button").click();
+  await page.locator("#schedule-list .link").click();
   await expectDetail(page, "Payload", toShownJson(hostile));
   await page.context().close();
 });
 
 test("explains a missing permission and changes nothing", async () => {
-  const admin = "admin-token-4f1d0c7be2a95836";
   const reader = "reader-key-b8e3715fa0c4d962";
-  const submitter = "submit-key-0c4d962b8e3715fa";
-  const keys = [
-    { key: reader, name: "reader", permissions: ["readonly"] },
-    { key: submitter, name: "shop", permissions: ["submitter"], task_types: ["mail"] },
-  ];
+  const keys = [{ key: reader, name: "reader", permissions: ["readonly"] }, teamKey];
   await using node = await startNode({ security: { auth: { enabled: true }, admin_token: admin, api_keys: keys } });
   const path = await failTask(node, "mail");
+  const shortId = `…${path.slice(-27, -23)}…${path.slice(-4)}`;
   await failTask(node, "payroll");
   const { page } = await openPage(browser, node.url);
   const denied = (permission: string) =>
@@ -237,7 +246,7 @@ test("explains a missing permission and changes nothing", async () => {
   await expectText(page, "#type-outcome", `Pause mail ${denied("tasks:manage")}`);
   await page.locator("#task-list button", { hasText: "mail" }).click();
   await page.getByRole("button", { name: "Retry task" }).click();
-  await expectText(page, "#details-outcome", `Retry task …${path.slice(-8)} ${denied("tasks:submit")}`);
+  await expectText(page, "#details-outcome", `Retry task ${shortId} ${denied("tasks:submit")}`);
   await waitForPoll(page);
   assert.equal((await node.call(path))["status"], "failed");
   assert.equal(await page.locator("#type-list .mark").count(), 0);
@@ -254,6 +263,133 @@ test("explains a missing permission and changes nothing", async () => {
 
   await node.reload({ security: { auth: { enabled: true }, admin_token: admin } });
   await page.getByPlaceholder("API key or token").waitFor();
-  assert.equal((await page.content()).includes(path.slice(-8)), false);
+  assert.equal((await page.content()).includes(shortId), false);
+  await page.context().close();
+});
+
+test("sorts troubled types first across API pages, counts dead letters, and redrives them", async () => {
+  await using node = await startNode();
+  for (const prefix of ["a", "b"]) {
+    const tasks = Array.from({ length: 501 }, (_, index) => ({ type: `${prefix}${index}` }));
+    await node.call("/api/v1/tasks/batch", { tasks });
+  }
+  await failTask(node, "x-failing");
+  const path = await createDeadLetter(node, "y-mail", "z-dead");
+  await node.call("/api/v1/tasks", { type: "z-dead" });
+  const { page, problems } = await openPage(browser, node.url);
+  await expectText(page, ".tile", "2 dead letters");
+  await expectText(page, ".tile", "1,002 pending");
+  const names = await page.locator("#type-list .link").allTextContents();
+  assert.deepEqual(names.slice(0, 4), ["y-mail", "z-dead", "x-failing", "a0"]);
+  const cells = await page.locator("#type-list tbody tr:nth-child(2) td").allTextContents();
+  assert.deepEqual(cells.slice(1, 8), ["0", "0", "0", "0", "0", "0", "2"]);
+  await expectText(page, "#type-list .remark", "1 in z-dead");
+  await expectText(page, "#task-list .tag", "dead letter");
+
+  assert.match(await clickAndConfirm(page, "Redrive dead letters of z-dead"), /returns to the type that it came from/);
+  await page.locator("#bulk-list td", { hasText: /^1 changed, 1 skipped.*is not a dead letter/ }).waitFor();
+  assert.partialDeepStrictEqual(await node.call(path), { type: "y-mail", status: "pending" });
+  await expectText(page, ".tile", "1,003 pending");
+  assert.deepEqual(problems, []);
+  await page.context().close();
+});
+
+test("filters by label and error, and changes only the matching tasks in bulk", async () => {
+  await using node = await startNode();
+  const labels = { customer: `a=${hostile}` };
+  const matching = await failTask(node, "mail", hostile, labels);
+  const others = [
+    await failTask(node, "mail", "timeout", labels),
+    await failTask(node, "mail", hostile),
+    await failTask(node, "report", hostile, labels),
+  ];
+  const { id: waiting } = await node.call("/api/v1/tasks", { type: "mail" });
+  const watched = await openPage(browser, node.url);
+  const { page } = watched;
+  await page.getByRole("button", { name: "mail", exact: true }).click();
+  await clickAndConfirm(page, "Cancel matching tasks of mail");
+  await expectText(page, ".tile", "1 cancelled");
+  assert.equal((await node.call(`/api/v1/tasks/${String(waiting)}`))["status"], "cancelled");
+
+  const label = page.getByRole("searchbox", { name: "Label" });
+  await label.fill("customer");
+  await page.locator("#task-list .failure", { hasText: "label" }).waitFor();
+  assert.equal(await page.locator("#task-actions button").count(), 0);
+  await label.fill("__proto__=x");
+  await clickAndConfirm(page, "Delete matching tasks of mail");
+  await page.locator("#task-outcome .failure").waitFor();
+
+  await label.fill(`customer=${labels.customer}`);
+  await page.getByRole("searchbox", { name: "Error" }).fill(hostile);
+  await page.locator("[data-state=failed]").click();
+  await waitForPoll(page);
+  assert.equal(await page.locator("#task-list code").getAttribute("title"), matching.slice(-36));
+  assert.deepEqual(await page.locator("#task-actions button").allTextContents(), ["Retry", "Delete"]);
+  assert.deepEqual((await clickAndConfirm(page, "Delete matching tasks of mail")).split("\n"), [
+    "Delete all matching tasks of mail (at most 3)? They are deleted permanently, with their payloads and results.",
+    "",
+    "States: failed",
+    `Label: customer=${labels.customer}`,
+    `Error contains: ${hostile}`,
+  ]);
+  await expectText(page, "#task-list", "No tasks found.");
+  await assert.rejects(node.call(matching), /404/);
+  for (const path of others) assert.equal((await node.call(path))["status"], "failed");
+  await assertInert(watched);
+  await page.context().close();
+});
+
+test("shows the progress of a bulk operation, and stops it", async () => {
+  await using node = await startNode();
+  for (let count = 0; count < 3; count += 1) await failTask(node, "mail");
+  // The retry waits as soon as the type is full.
+  await node.call("/api/v1/task-types/mail", { max_queued: 1 }, "PATCH");
+  const watched = await openPage(browser, node.url);
+  const { page } = watched;
+  await clickAndConfirm(page, "Retry failed tasks of mail");
+  await page.locator("#bulk-list td", { hasText: "1 changed of at most 3, 0 skipped" }).waitFor();
+  await expectText(page, "#type-list .mark", "full");
+  await assertInert(watched);
+  await page.getByRole("button", { name: "Stop bulk operation" }).click();
+  await expectText(page, "#bulk-list .tag", "cancelled");
+  await expectText(page, ".tile", "2 failed");
+  await page.context().close();
+});
+
+test("opens a link to a task after a team signs in, and counts dead letters in a queue that it cannot read", async () => {
+  await using node = await startNode(teamConfig);
+  const path = await failTask(node, "mail");
+  await createDeadLetter(node, "mail", "dead");
+  await createDeadLetter(node, "payroll", "dead");
+  const link = `${node.url}/#task=${path.slice(-36)}`;
+  const { page } = await openPage(browser, link);
+  await page.getByPlaceholder("API key or token").fill(submitter);
+  await page.keyboard.press("Enter");
+  await expectDetail(page, "Link", link);
+  await page.keyboard.press("Escape");
+  await expectText(page, ".tile", "1 dead letters");
+  await page.getByRole("button", { name: "mail", exact: true }).click();
+  await clickAndConfirm(page, "Delete matching tasks of mail");
+  await page.locator("#task-outcome .failure", { hasText: "requires the permission tasks:manage" }).waitFor();
+  assert.equal((await node.call(path))["status"], "failed");
+  assert.equal(await page.locator("dialog").isVisible(), false);
+  assert.equal((await page.content()).includes("payroll"), false);
+  await page.context().close();
+});
+
+test("pauses, resumes and runs a declared schedule", async () => {
+  await using node = await startNode({ tasks: { schedules: [{ type: "report", name: "yearly", cron: "@yearly" }] } });
+  const path = "/api/v1/schedules/report/yearly";
+  const { page, problems } = await openPage(browser, node.url);
+  await expectText(page, "#schedule-list .remark", "declared in the stack file");
+  await clickAndConfirm(page, "Pause schedule report/yearly");
+  await expectText(page, "#schedule-list .mark", "paused");
+  await page.getByRole("button", { name: "Resume schedule report/yearly" }).click();
+  await expectText(page, "#schedule-outcome", "Resumed schedule report/yearly.");
+  assert.equal((await node.call(path))["paused"], false);
+  await clickAndConfirm(page, "Run now schedule report/yearly");
+  await page.locator("#schedule-list .link").click();
+  await expectDetail(page, "Labels", toShownJson({ schedule: "yearly", slot: "manual" }));
+  assert.deepEqual(problems, []);
   await page.context().close();
 });

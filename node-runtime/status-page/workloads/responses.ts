@@ -4,6 +4,7 @@ import type { deletedResponse, imageResponse } from "../../workloads/artifacts/r
 import type { repository } from "../../workloads/artifacts/routes/names.ts";
 import type { versionResponse } from "../../workloads/artifacts/routes/schemas.ts";
 import type * as inference from "../../workloads/inference/routes.ts";
+import type { bulkListResponse } from "../../workloads/tasks/bulk/bulk-routes.ts";
 import type { maintenanceResponse, operationsResponse } from "../../workloads/tasks/operation-routes.ts";
 import type { taskResponse } from "../../workloads/tasks/route-common.ts";
 import type { schedulesResponse } from "../../workloads/tasks/schedules/schedule-routes.ts";
@@ -16,6 +17,7 @@ export type Task = z.output<typeof listResponse>["tasks"][number];
 export type TaskDetails = z.output<typeof taskResponse>;
 export type Operation = z.output<typeof operationsResponse>["operations"][number];
 export type TaskType = z.output<typeof typesResponse>["types"][number];
+export type BulkOperation = z.output<typeof bulkListResponse>["operations"][number];
 export type Schedule = z.output<typeof schedulesResponse>["schedules"][number];
 
 export interface BulkRetry {
@@ -52,7 +54,6 @@ export interface ArtifactTag {
 export type Activity = Partial<TasksActivity & VectorsActivity & ArtifactsActivity>;
 
 export interface TasksActivity extends Pick<z.output<typeof statsResponse>, "queue"> {
-  counts: Record<string, number>;
   maintenance: Pick<z.output<typeof maintenanceResponse>, "enabled" | "since" | "reason">;
 }
 

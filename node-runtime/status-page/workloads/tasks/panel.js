@@ -1,15 +1,17 @@
-/** The panel of the `tasks` workload: task types, tasks, recent operations, schedules and maintenance mode. */
+/** The panel of the `tasks` workload: task types, tasks, bulk and recent operations, schedules and maintenance mode. */
 import { client } from "../../client.js";
 import { age, byId, element, render, setText, table } from "../../dom.js";
 import { formatClock, formatName, formatNumber, formatDuration, shorten } from "../../format.js";
 import { PagedList } from "../../paged-list.js";
+import { showBulkOperations } from "./bulk-operations.js";
 import { loadSchedules, schedules } from "./schedules.js";
-import { taskLink } from "./task-details.js";
+import { openLinkedTask, taskLink } from "./task-details.js";
 import { loadTasks, showCounts, tasks } from "./task-list.js";
-import { loadTaskTypes, taskTypes } from "./task-types.js";
+import { loadTaskTypes, showTaskTypes } from "./task-types.js";
+import { countTasks } from "./type-rows.js";
 
 /** @import { ApiResult } from "../../client.js" */
-/** @import { Activity, Operation, TasksActivity } from "../responses.ts" */
+/** @import { Activity, BulkOperation, Operation, TasksActivity } from "../responses.ts" */
 
 /** Counts of finished tasks only grow, so the chart shows these states. */
 const openStates = ["pending", "running", "scheduled"];
@@ -34,21 +36,27 @@ export const tasksPanel = {
   async refresh({ health, unwrap }) {
     /** @type {ApiResult<Activity>} */
     const stats = health === undefined ? await client.get("/api/v1/tasks/stats") : { ok: true, body: health.activity };
-    const { counts, queue, maintenance } = unwrap("tasks", stats) ?? {};
-    if (counts === undefined || queue === undefined) return false;
-    showCounts(counts);
-    showQueue(queue);
-    showMaintenance(maintenance, counts["running"] ?? 0);
-    await Promise.all([
-      loadTaskTypes(),
+    const { queue, maintenance } = unwrap("tasks", stats) ?? {};
+    if (queue === undefined) return false;
+    openLinkedTask();
+    const [rows, bulk] = await Promise.all([
+      loadTaskTypes(unwrap),
+      /** @type {Promise<ApiResult<{ operations: BulkOperation[] }>>} */ (client.get("/api/v1/bulk-operations")),
       loadSchedules(),
       hasKeyboardFocus("task-list") ? undefined : loadTasks(),
       hasKeyboardFocus("operation-list") ? undefined : loadOperations(),
     ]);
+    showBulkOperations(unwrap("bulk operations", bulk)?.operations ?? []);
+    if (rows === undefined) return true;
+    showTaskTypes(rows);
+    showCounts(rows);
+    showQueue(rows, queue.limit);
+    showMaintenance(maintenance, countTasks(rows, "running"));
     return true;
   },
   clear() {
-    for (const list of [taskTypes, tasks, operations, schedules]) list.clear();
+    for (const list of [tasks, operations, schedules]) list.clear();
+    for (const show of [showTaskTypes, showCounts, showBulkOperations]) show([]);
     showMaintenance(undefined, 0);
   },
 };
@@ -65,9 +73,14 @@ function loadOperations() {
   return operations.load("/api/v1/operations", { order: "descending" });
 }
 
-/** @param {TasksActivity["queue"]} queue */
-function showQueue({ depth, limit, oldest_pending_seconds: oldest }) {
-  const waits = oldest === null ? "nothing pending" : `oldest pending for ${formatDuration(oldest)}`;
+/**
+ * @param {readonly import("./type-rows.js").TypeRow[]} rows
+ * @param {number} limit
+ */
+function showQueue(rows, limit) {
+  const depth = countTasks(rows, "pending", "scheduled", "dead letters");
+  const ages = rows.filter(({ shown }) => shown.pending > 0).map((row) => row.oldest_pending_seconds ?? 0);
+  const waits = ages.length === 0 ? "nothing pending" : `oldest pending for ${formatDuration(Math.max(...ages))}`;
   setText(byId("queue"), `${formatNumber(depth)} queued (limit ${formatNumber(limit)}), ${waits}`);
 }
 

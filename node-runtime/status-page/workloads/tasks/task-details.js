@@ -1,13 +1,13 @@
 /** The details of one task, and its actions. */
 import { send } from "../../actions.js";
 import { client, toFailure } from "../../client.js";
-import { detailsButton } from "../../details-dialog.js";
+import { detailsButton, openDetails } from "../../details-dialog.js";
 import { element } from "../../dom.js";
 import { formatDuration, formatTimestamp, shorten, shortId } from "../../format.js";
 import { formatJson } from "../../json.js";
 
 /** @import { Action } from "../../actions.js" */
-/** @import { TaskDetails } from "../responses.ts" */
+/** @import { Task, TaskDetails } from "../responses.ts" */
 
 /**
  * Returns a button that opens the task, followed by a remark.
@@ -18,6 +18,19 @@ import { formatJson } from "../../json.js";
 export function taskLink(type, id, remark) {
   const link = detailsButton(`Task ${id}`, () => loadTask(id), `${type} `, element("code", { title: id }, shortId(id)));
   return element("span", {}, link, remark ? element("span", { class: "remark" }, shorten(remark, 120)) : "");
+}
+
+/** Opens the task in the URL once. Each poll calls this, so that a link also works after a sign-in. */
+export function openLinkedTask() {
+  const id = /^#task=([0-9a-f-]{36})$/.exec(location.hash)?.[1];
+  if (id === undefined) return;
+  history.replaceState(null, "", location.pathname);
+  openDetails(`Task ${id}`, () => loadTask(id));
+}
+
+/** @param {Task} task */
+export function getState({ status, dead_letter_source: source }) {
+  return status === "pending" && source !== null ? "dead letter" : status;
 }
 
 /**
@@ -32,7 +45,7 @@ export async function loadTask(id) {
   return {
     facts: [
       ["Type", task.type],
-      ["State", task.error === null || task.status !== "failed" ? task.status : `failed (${task.error.reason})`],
+      ["State", task.error === null || task.status !== "failed" ? getState(task) : `failed (${task.error.reason})`],
       ["Dead letter of", task.dead_letter_source],
       ["Priority", String(task.priority)],
       ["Attempts", `${task.attempts} of ${task.max_attempts}`],
@@ -45,6 +58,7 @@ export async function loadTask(id) {
       ["Deadline", formatTimestamp(task.deadline)],
       ["Timeout", task.timeout_seconds === null ? null : formatDuration(task.timeout_seconds)],
       ["Idempotency key", task.idempotency_key],
+      ["Link", `${location.origin}/#task=${id}`],
     ],
     blocks: [
       ["Error", task.error?.message],

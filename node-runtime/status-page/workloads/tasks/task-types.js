@@ -1,43 +1,66 @@
 /** The list of task types, with the actions that apply to a whole type. */
-import { actionButton, RejectedError, send } from "../../actions.js";
-import { button, byId, element, table } from "../../dom.js";
-import { formatCount, formatDuration, formatName, formatNumber } from "../../format.js";
-import { PagedList } from "../../paged-list.js";
+import { actionButton, send } from "../../actions.js";
+import { client } from "../../client.js";
+import { button, byId, element, hint, render, table } from "../../dom.js";
+import { formatDuration, formatName, formatNumber } from "../../format.js";
+import { bulkAction } from "./bulk-operations.js";
 import { filterTasks } from "./task-list.js";
+import { countedStates, statuses, toTypeRows } from "./type-rows.js";
 
 /** @import { Action } from "../../actions.js" */
-/** @import { BulkRetry, TaskType } from "../responses.ts" */
+/** @import { TypeRow } from "./type-rows.js" */
 
-/** Few enough that each request finishes within the client's timeout. */
-const retriesPerRequest = 500;
+const headings = ["Type", ...countedStates.map(formatName), "Oldest pending", "Limits", "Actions"];
 
-const states = /** @type {const} */ (["pending", "running", "scheduled", "completed", "failed"]);
-const headings = ["Type", ...states.map(formatName), "Oldest pending", "Limits", "Actions"];
-
-/** @type {PagedList<TaskType>} */
-export const taskTypes = new PagedList({
-  id: "type",
-  field: "types",
-  empty: "No task types yet.",
-  build: (page) => table(headings, page.map(typeCells), "Task types"),
-  reload: () => void loadTaskTypes(),
-});
-
-export function loadTaskTypes() {
-  return taskTypes.load("/api/v1/task-types");
+/**
+ * Reads all pages, because the order and the totals depend on every type.
+ * @param {import("../index.js").PanelContext["unwrap"]} unwrap
+ */
+export async function loadTaskTypes(unwrap) {
+  const types = [];
+  /** @type {string | null} */
+  let cursor = "";
+  while (cursor !== null) {
+    /** @type {{ types: import("../responses.ts").TaskType[], next_cursor: string | null } | undefined} */
+    const page = unwrap("task types", await client.get(`/api/v1/task-types?limit=1000&cursor=${cursor}`));
+    if (page === undefined) return undefined;
+    types.push(...page.types);
+    cursor = page.next_cursor;
+  }
+  return toTypeRows(types);
 }
 
-/** @param {TaskType} entry */
-function typeCells({ type, counts, paused, concurrency, rate_limit: rate, oldest_pending_seconds: oldest }) {
+/** @param {readonly TypeRow[]} rows */
+export function showTaskTypes(rows) {
+  const build = () => table(headings, rows.map(typeCells), "Task types");
+  render(byId("type-list"), rows, () => [rows.length === 0 ? hint("No task types yet.") : build()]);
+}
+
+/** @param {TypeRow} row */
+function typeCells(row) {
+  const { type, shown, paused, warning, concurrency, rate_limit: rate, oldest_pending_seconds: oldest } = row;
   const limits = [
     ...(concurrency === null ? [] : [`${formatNumber(concurrency)} at a time`]),
     ...(rate === null ? [] : [`${formatNumber(rate.limit)} per ${formatDuration(rate.period_seconds)}`]),
   ];
-  const actions = [pauseAction(type, paused), ...(counts.failed === 0 ? [] : [retryAction(type)])];
-  const link = button({ class: "link", "data-key": type }, () => filterTasks(type, ""), type);
+  const path = `/api/v1/task-types/${encodeURIComponent(type)}`;
+  const actions = [pauseAction(type, path, paused, "Workers cannot claim its tasks")];
+  if (shown.failed > 0)
+    actions.push({ ...bulkAction("retry", row, ["failed"]), label: "Retry failed", subject: `tasks of ${type}` });
+  if (row.is_dead_letter_queue && row.counts.pending > 0)
+    actions.push({ ...bulkAction("redrive", row, ["pending"]), subject: `dead letters of ${type}` });
+  const name = [
+    button({ class: "link", "data-key": type }, () => filterTasks(type, ""), type),
+    paused ? element("span", { class: "mark degraded" }, "paused") : "",
+    warning === undefined ? "" : element("span", { class: "mark unhealthy" }, warning),
+    row.is_dead_letter_queue ? element("span", { class: "mark" }, "dead-letter queue") : "",
+  ];
+  const isCountedElsewhere = row.dead_letters > 0 && shown["dead letters"] === 0;
+  const moved = `${formatNumber(row.dead_letters)} in ${row.dead_letter_queue ?? "a former queue"}`;
   return [
-    element("span", {}, link, " ", paused ? element("span", { class: "mark degraded" }, "paused") : ""),
-    ...states.map((state) => formatNumber(counts[state])),
+    element("span", { class: "row" }, ...name),
+    ...statuses.map((state) => formatNumber(shown[state])),
+    isCountedElsewhere ? element("span", { class: "remark" }, moved) : formatNumber(shown["dead letters"]),
     oldest === null ? "–" : formatDuration(oldest),
     limits.join(", ") || "–",
     element("span", { class: "row" }, ...actions.map((action) => actionButton(action, byId("type-outcome")))),
@@ -45,55 +68,20 @@ function typeCells({ type, counts, paused, concurrency, rate_limit: rate, oldest
 }
 
 /**
- * @param {string} type
+ * @param {string} subject a type or a schedule
+ * @param {string} path
  * @param {boolean} paused
+ * @param {string} effect
  * @returns {Action}
  */
-function pauseAction(type, paused) {
-  const path = `/api/v1/task-types/${encodeURIComponent(type)}`;
-  const toggle = { key: "pause", subject: type };
-  if (paused) return { ...toggle, label: "Resume", run: () => send(`${path}/resume`).then(() => `Resumed ${type}.`) };
+export function pauseAction(subject, path, paused, effect) {
+  const toggle = { key: "pause", subject };
+  const resume = () => send(`${path}/resume`).then(() => `Resumed ${subject}.`);
+  if (paused) return { ...toggle, label: "Resume", run: resume };
   return {
     ...toggle,
     label: "Pause",
-    question: `Pause ${type}? Workers cannot claim its tasks until you resume it.`,
-    run: () => send(`${path}/pause`).then(() => `Paused ${type}.`),
+    question: `Pause ${subject}? ${effect} until you resume it.`,
+    run: () => send(`${path}/pause`).then(() => `Paused ${subject}.`),
   };
-}
-
-/**
- * @param {string} type
- * @returns {Action}
- */
-function retryAction(type) {
-  return {
-    label: "Retry failed",
-    subject: `tasks of ${type}`,
-    question: `Retry all failed tasks of type ${type}?`,
-    run: () => retryFailed(type),
-  };
-}
-
-/** @param {string} type */
-async function retryFailed(type) {
-  let retried = 0;
-  let skipped = 0;
-  /** @type {string | undefined} */
-  let cursor;
-  try {
-    do {
-      /** @type {BulkRetry} */
-      const page = await send("/api/v1/tasks/retry", { type, cursor, limit: retriesPerRequest });
-      retried += page.retried;
-      skipped += page.skipped;
-      cursor = page.next_cursor ?? undefined;
-    } while (cursor !== undefined);
-  } catch (error) {
-    if (!(error instanceof RejectedError) || retried === 0) throw error;
-    throw new RejectedError(
-      `At least ${formatCount(retried, "task")} were requeued before this error: ${error.message}`,
-    );
-  }
-  const rest = skipped === 0 ? "" : ` Skipped ${formatNumber(skipped)} that had changed or passed their deadline.`;
-  return `Requeued ${formatCount(retried, "task")} of ${type}.${rest}`;
 }
