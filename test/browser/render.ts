@@ -29,6 +29,7 @@ const put = (path: string, body: object, method = "PUT") =>
   cluster.expectOk(leader, `/api/v1/${path}`, { method, body });
 await put("task-types/test", { concurrency: 8 }, "PATCH");
 await put("task-types/publish", { rate_limit: { limit: 300, period_seconds: 60 } }, "PATCH");
+for (const type of ["build", "publish"]) await put(`task-types/${type}`, { dead_letter_queue: "triage" }, "PATCH");
 await put("schedules/build/nightly", { cron: "0 3 * * *", time_zone: "Europe/Berlin" });
 await put("schedules/test/smoke", { cron: "* * * * *" });
 await using browser = await startBrowser();
@@ -36,6 +37,9 @@ const { page } = await openPage(browser, cluster.setup(leader).url, { colorSchem
 const stop = new AbortController();
 const traffic = runTraffic((path, body) => cluster.expectOk(leader, path, { method: "POST", body }), 18, stop.signal);
 await Promise.race([delay(warmUp), traffic]);
+await put("bulk-operations", { action: "delete", type: "package", statuses: ["completed"] }, "POST");
+await page.getByRole("button", { name: "build", exact: true }).click();
+await page.locator("#bulk-list .completed").waitFor();
 await capture("status-page.png", "body", "#schedules");
 await Promise.race([delay(chartWindow), traffic]);
 await capture("status-page-cluster.png", "#node", "#cluster");
