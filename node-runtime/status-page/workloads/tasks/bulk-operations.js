@@ -63,8 +63,7 @@ async function retryInPages(selection) {
     /** @type {BulkRetry} */
     const page = await send("/api/v1/tasks/retry", { ...selection, cursor, limit: retriesPerRequest });
     retried += page.retried;
-    // A short page is the last one, or an operator has stopped it.
-    cursor = page.retried + page.skipped < retriesPerRequest ? null : page.next_cursor;
+    cursor = page.next_cursor;
   } while (cursor !== null);
   return `Requeued ${formatCount(retried, "task")} of ${selection.type}.`;
 }

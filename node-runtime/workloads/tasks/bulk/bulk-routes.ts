@@ -142,7 +142,7 @@ export function bulkRoutes(parent: FastifyInstance, base: string, deps: TaskComp
         description:
           "Starts a bulk operation, and waits for it. Oldest first. A task that fails again in the meantime is not retried twice, also on later pages. If the queue is full, the error has `retried` and `next_cursor` too.",
         body: retryBody,
-        response: { 200: retryResponse, ...problemResponses(400, 429, 503) },
+        response: { 200: retryResponse, ...problemResponses(400, 409, 429, 503) },
       },
     },
     async (request, reply) => retryPage(request, request.body, deps, createClientSignal(reply)),
@@ -211,11 +211,12 @@ async function retryPage(
     remaining,
   } = await deps.bulk.wait(id, signal);
   const next = remaining.length === 0 ? null : `${began}.${formatCursor(position)}`;
-  if (state !== "failed") return { retried, skipped, next_cursor: next };
-  throw taskProblem("queue-full", `${retried} tasks were requeued before this error: ${reason}`, {
-    headers: { "retry-after": "1" },
-    members: { retried, next_cursor: next },
-  });
+  if (state === "completed") return { retried, skipped, next_cursor: next };
+  const detail = `${retried} tasks were requeued before this error: ${state === "failed" ? reason : "the retry was stopped"}`;
+  const members = { retried, next_cursor: next };
+  throw state === "failed"
+    ? taskProblem("queue-full", detail, { headers: { "retry-after": "1" }, members })
+    : new ApiProblem("conflict", detail, { members });
 }
 
 function formatOperation(operation: BulkOperation): z.output<typeof bulkResponse> {

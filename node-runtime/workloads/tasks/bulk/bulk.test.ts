@@ -100,3 +100,12 @@ it("an ambiguous request is rejected", async (test) => {
   ])
     assertRejected(await call(app, "POST", path, body), 400, "invalid-request");
 });
+
+it("a retry that waits for its response says that it was stopped", async (test) => {
+  const { app, tasks, stopRunner } = await setUp(test);
+  await stopRunner();
+  const retrying = call(app, "POST", "/api/tasks/retry", {});
+  const { id } = await until("the retry is stored", 10_000, async () => (await tasks.bulk.list())[0]);
+  await tasks.bulk.cancel(id);
+  assertRejected(await retrying, 409, "conflict");
+});
