@@ -75,7 +75,7 @@ export const inhibitions: readonly Inhibition[] = [
     // Only the highest severity of an alert is sent. A label that both alerts lack counts as equal.
     sources: ['severity="critical"'],
     targets: ['severity=~"warning|info"'],
-    equal: ["cluster", "alertname", "instance", "use"],
+    equal: ["cluster", "alertname", "instance", "use", "type"],
   },
   inhibit(["QuorumLost", "NoLeader"], inhibitedByLostQuorum),
   // Both fire if the majority is lost.

@@ -54,7 +54,7 @@ const blocks = (text: string, language: string) =>
   [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map(([, block = ""]) => block);
 
 const toOpenApiPath = (path: string) =>
-  path.replace(/(?<=\/)(?:ID|KEY|NAME)(?=\/|$)/, (name) => `{${name.toLowerCase()}}`);
+  path.replace(/(?<=\/)(?:ID|KEY|NAME|TYPE)(?=\/|$)/, (name) => `{${name.toLowerCase()}}`);
 
 test("every alert has a runbook, and every runbook has an alert", () => {
   assert.deepEqual(pages.map(({ name }) => name).sort(), [...severities.keys()].sort());

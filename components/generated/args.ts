@@ -2312,7 +2312,7 @@ export interface ObservabilityAlertsThresholdsArgs {
   requestLatency?: Input<string>;
   /** Alert threshold for the p95 search latency. Only on target compose, kubernetes or hosts. Default: "500ms". Range: 1ms to 365d. Apply mode: hot. */
   searchLatency?: Input<string>;
-  /** Alert threshold for the p95 time that a task waits to be claimed. Only on target compose, kubernetes or hosts. Default: "1m". Range: 1ms to 365d. Apply mode: hot. */
+  /** Alert threshold for how long the oldest pending task of a type has waited. Only on target compose, kubernetes or hosts. Default: "1m". Range: 1ms to 365d. Apply mode: hot. */
   queueWait?: Input<string>;
   /** Alert threshold for the p99 latency of etcd's WAL fsync. Only on target compose, kubernetes or hosts. Default: "10ms". Range: 1ms to 365d. Apply mode: hot. */
   fsync?: Input<string>;

@@ -53,7 +53,7 @@ const thresholds = section(
   {
     requestLatency: limit("5s", "Alert threshold for the p95 request latency."),
     searchLatency: limit("500ms", "Alert threshold for the p95 search latency."),
-    queueWait: limit("1m", "Alert threshold for the p95 time that a task waits to be claimed."),
+    queueWait: limit("1m", "Alert threshold for how long the oldest pending task of a type has waited."),
     fsync: limit("10ms", "Alert threshold for the p99 latency of etcd's WAL fsync."),
     commit: limit("25ms", "Alert threshold for the p99 latency of etcd's backend commits."),
     clockSkew: limit("500ms", "Alert threshold for the clock skew between two nodes."),

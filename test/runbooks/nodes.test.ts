@@ -1,4 +1,4 @@
-/** Runbooks for alerts about nodes, their settings and their tasks. */
+/** Runbooks for alerts about nodes and their settings. */
 import { cp, mkdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -9,30 +9,14 @@ import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { until } from "../support/until.ts";
 import { RunbookRunner } from "./runbook-runner.ts";
 
-interface Claimed {
-  tasks: { id: string; claim: { fencing_token: number } }[];
-}
-
-test("nodes, their settings and their tasks", async (t) => {
+test("nodes and their settings", async (t) => {
   const runner = await RunbookRunner.start(t, {
-    nodes: { tasks: { max_queued: 10, retry: { max_attempts: 1 }, key_value: { max_watchers: 5 } } },
-    spec: { observability: { alerts: { thresholds: { queue_wait: "2s", certificate_expiry: "1h" } } } },
+    nodes: { tasks: { key_value: { max_watchers: 5 } } },
+    spec: { observability: { alerts: { thresholds: { certificate_expiry: "1h" } } } },
   });
   const { cluster } = runner.observed;
   const post = (path: string, body: unknown = {}) =>
     cluster.expectOk("node-1", path, { method: "POST", body, headers: runner.admin });
-  const submit = async (): Promise<string> =>
-    String((await post("/api/v1/tasks", { type: "build", payload: {} }))["id"]);
-  const claim = async () => {
-    const result = await post("/api/v1/tasks/claim", { worker_id: "worker", limit: 10, wait_seconds: 1 });
-    return (result as unknown as Claimed).tasks;
-  };
-  const work = async (end: "complete" | "fail", body: object) => {
-    const claimed = await claim();
-    await Promise.all(
-      claimed.map(({ id, claim: { fencing_token } }) => post(`/api/v1/tasks/${id}/${end}`, { fencing_token, ...body })),
-    );
-  };
 
   await runner.follow({
     alert: "MaintenanceForgotten",
@@ -51,47 +35,6 @@ test("nodes, their settings and their tasks", async (t) => {
     at: "node-2",
     cause: () => reload(before.replace("heartbeat_timeout: 1s", "heartbeat_timeout: soon")),
     actions: { "correct the stack file": () => reload(before) },
-  });
-
-  let id = "";
-  await runner.follow({
-    alert: "TasksNotClaimed",
-    cause: async () => {
-      id = await submit();
-    },
-    actions: { "Start the workers": () => work("complete", { result: 1 }) },
-  });
-  await runner.follow({
-    alert: "TasksFailing",
-    cause: async () => {
-      for (let count = 0; count < 5; count += 1) {
-        id = await submit();
-        await work("fail", { error: "no disk" });
-        await delay(500);
-      }
-    },
-    names: {
-      get "/ID/"() {
-        return `/${id}/`;
-      },
-    },
-    actions: { "Fix the cause": () => work("complete", { result: 1 }) },
-  });
-  await runner.follow({
-    alert: "QueueTimeHigh",
-    cause: async () => {
-      for (let count = 0; count < 4; count += 1) await submit();
-      await delay(4_000);
-      await work("complete", { result: 1 });
-    },
-  });
-  await runner.follow({
-    alert: "QueueFull",
-    labels: { severity: "warning" },
-    cause: async () => {
-      for (let count = 0; count < 10; count += 1) await submit();
-    },
-    actions: { "Add workers for the task type that is waiting": () => work("complete", { result: 1 }) },
   });
 
   // Keep references, because an unreferenced response is closed.

@@ -102,6 +102,15 @@ test("inhibits the consequences of a notified alert, but not its causes or other
     alert("DiskSpace", "warning", { cluster: "files", instance: "files-2" }),
     alert("ArtifactDiskSpace", "critical", { cluster: "files", instance: "files-2" }),
     alert("ArtifactStorageErrors", "critical", { cluster: "files", operation: "write" }),
+    alert("TasksNotClaimed", "warning", { type: "email" }),
+    alert("QueueFull", "critical", { cluster: "jobs", type: "email" }),
+    alert("QueueFull", "warning", { cluster: "jobs", type: "email" }),
+    alert("QueueFull", "warning", { cluster: "jobs", type: "invoices" }),
+    alert("TasksNotClaimed", "warning", { cluster: "jobs", type: "email" }),
+    alert("TasksFailing", "warning", { cluster: "jobs", type: "email" }),
+    alert("TasksFailing", "warning", { cluster: "jobs", type: "invoices" }),
+    alert("TasksDeadLettered", "warning", { cluster: "jobs", type: "invoices" }),
+    alert("TasksDeadLettered", "warning", { cluster: "jobs", type: "report" }),
     alert("MaintenanceForgotten", "info"),
     alert("Watchdog", "none"),
   ];
@@ -114,19 +123,24 @@ test("inhibits the consequences of a notified alert, but not its causes or other
   const reported = await until("the alerts of all clusters", 90_000, () => {
     const names = messages.flatMap((message) =>
       message.alerts.map(({ labels }) =>
-        [labels.cluster, labels.alertname, labels.severity, labels.instance].filter(Boolean).join(" "),
+        [labels.cluster, labels.alertname, labels.severity, labels.instance, labels.type].filter(Boolean).join(" "),
       ),
     );
     // Each cluster and severity has its own notification, and they arrive in any order.
     const groups = messages.flatMap(({ alerts: sent }) =>
       sent.map(({ labels }) => `${labels.cluster} ${labels.severity}`),
     );
-    return Promise.resolve(new Set(groups).size >= 7 ? names : undefined);
+    return Promise.resolve(new Set(groups).size >= 9 ? names : undefined);
   });
   assert.deepEqual(reported.sort(), [
     "files ArtifactDiskSpace critical files-2",
     "files DiskSpace warning files-1",
     "files DiskSpace warning files-2",
+    "jobs QueueFull critical email",
+    "jobs QueueFull warning invoices",
+    "jobs TasksDeadLettered warning report",
+    "jobs TasksFailing warning invoices",
+    "jobs TasksNotClaimed warning email",
     "models InferenceAllBackendsDown critical",
     "models ModelServerRestarting warning models-1",
     "orders DiskSpace critical orders-2",

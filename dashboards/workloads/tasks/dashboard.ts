@@ -108,9 +108,36 @@ function typeRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): R
         ],
       }),
       timeSeries("Oldest pending task by type", {
-        description: "How long the oldest pending task of each type has waited.",
+        description: "How long the oldest pending task of each type has waited, except for held types.",
         unit: units.seconds,
-        queries: [maxBy(nodes(tasks.oldestPending), "type")],
+        queries: [maxBy(`${nodes(tasks.oldestPending)} unless on (type) ${nodes(tasks.typeHeld)} == 1`, "type")],
+        alerts: ["QueueTimeHigh", "TasksNotClaimed"],
+      }),
+      timeSeries("Queue usage by type", {
+        description: "Waiting tasks and dead letters, as a percentage of the type's limit or share.",
+        unit: units.share,
+        queries: [maxBy(nodes(tasks.typeQueueUsage), "type")],
+        alerts: ["QueueFull"],
+      }),
+      timeSeries("Size by type", {
+        description: "Estimated size of each type's unfinished and finished tasks.",
+        unit: units.bytes,
+        queries: [maxBy(nodes(tasks.typeBytes), "type", "state")],
+      }),
+      timeSeries("Dead letters by type", {
+        description: "Unfinished dead letters, by the type that they came from.",
+        unit: units.count,
+        queries: [maxBy(nodes(tasks.deadLetters), "type")],
+        alerts: ["TasksDeadLettered"],
+      }),
+      timeSeries("Failures and rejections by type", {
+        description: "Permanently failed tasks and submissions rejected with queue-full, per second.",
+        unit: units.perSecond,
+        queries: [
+          { expression: sum(rate(nodes(tasks.typeFailed)), "type"), legend: "{{type}} failed" },
+          { expression: sum(rate(nodes(tasks.typeRejected)), "type"), legend: "{{type}} rejected" },
+        ],
+        alerts: ["TasksFailing", "QueueFull"],
       }),
       timeSeries("Completions by type", {
         description: "Tasks completed per second.",
