@@ -22,17 +22,18 @@ export function taskAlerts({ node, nodeIncrease, recorded, metrics, input, windo
   const { byType, oldestPending, transitions, typeHeld, typeQueueUsage, typeRejected, typeFailed } = metrics.tasks;
   const { queueWait } = input.thresholds;
   const range = window("10m");
+  const recentMaximum = (gauge: string) => perType(`max_over_time(${node(gauge, {}, window("5m"))})`);
   const ifEarlierRelease = (condition: string) => `(${condition} unless on (cluster) ${node(typeHeld)})`;
   // An earlier release does not report which types are held, so any type could be.
   const mayBeHeld = ifEarlierRelease(`${node(held)} > 0`);
   const unlessMaintenance = `unless on (cluster) ${node(maintenance)} == 1`;
-  const unlessHeld = `unless on (cluster, type) ${node(typeHeld)} == 1 unless on (cluster) ${mayBeHeld} ${unlessMaintenance}`;
+  const unlessHeld = `unless on (cluster, type) ${recentMaximum(typeHeld)} == 1 unless on (cluster) ${mayBeHeld} ${unlessMaintenance}`;
   const inStatus = (status: string) => perType(node(byType, { status }));
   // For `(other)`, the pending count includes held types, but the age does not.
   const waiting = `${inStatus("pending")} > 0 and ${perType(node(oldestPending))} > 0`;
   const claims = nodeIncrease(transitions, { action: "claim" }, range);
   const stalled = `${waiting} and ${inStatus("running")} == 0 unless on (cluster, type) ${claims} > 0`;
-  const slow = `${perType(`max_over_time(${node(oldestPending, {}, window("5m"))})`)} > ${seconds(queueWait)}`;
+  const slow = `${recentMaximum(oldestPending)} > ${seconds(queueWait)}`;
   const pending = inCluster(node(tasks, { status: "pending" }));
   const claimable = `(${pending} - ${inCluster(node(held))} or ${pending})`;
   const allStalled = `${claimable} > 0 and ${clusterRate(node(claimed, {}, range))} == 0 ${unlessMaintenance}`;

@@ -109,6 +109,11 @@ export const taskCases: CasesOf<"tasks"> = ({ node, metrics }) => {
         ...heldCases(longTasks),
         { about: "a type waits 60 seconds", series: withInvoices({ ...longTasks, oldest: "60x40" }), at: "30m" },
         { about: "TasksNotClaimed is about to fire", series: withInvoices({ claims: "3x40" }), at: "13m" },
+        {
+          about: "the type was resumed 12 minutes ago",
+          series: { ...withInvoices(longTasks), [node(names.typeHeld, invoices)]: "1x17 0x22" },
+          at: "30m",
+        },
         { about: "TasksNotClaimed is firing", series: withInvoices(), at: "30m" },
         { about: "old dead letters are claimed", series: { ...slowClaims, ...typeHeld("dead", 1) }, at: "17m" },
         {
