@@ -31,6 +31,9 @@ test("task types", async (t) => {
     );
   };
   const work = async (type: string, end?: "fail") => finish(await claim(type), end);
+  const completeRequeued = async (type: string) => {
+    assert.notDeepEqual(await work(type), []);
+  };
   const ofType = (type: string) => ({ labels: { type }, names: { TYPE: type, DLQ: `${type}.dead` } });
 
   const stop = new AbortController();
@@ -66,7 +69,7 @@ test("task types", async (t) => {
           await delay(500);
         }
       },
-      actions: { "If the fix takes time": async () => assert.notDeepEqual(await work("build"), []) },
+      actions: { "If the fix takes time": () => completeRequeued("build") },
     });
 
     await runner.follow({
@@ -77,7 +80,7 @@ test("task types", async (t) => {
         await submit("payment", 2);
         await work("payment", "fail");
       },
-      actions: { "SQS clients can use": async () => assert.notDeepEqual(await work("payment"), []) },
+      actions: { "SQS clients can use": () => completeRequeued("payment") },
     });
 
     await runner.follow({

@@ -106,8 +106,8 @@ export const taskCases: CasesOf<"tasks"> = ({ node, metrics }) => {
         },
       ],
       silent: [
-        ...heldCases(longTasks),
         { about: "a type waits 60 seconds", series: withInvoices({ ...longTasks, oldest: "60x40" }), at: "30m" },
+        ...heldCases(longTasks),
         { about: "TasksNotClaimed is about to fire", series: withInvoices({ claims: "3x40" }), at: "13m" },
         {
           about: "the type was resumed 12 minutes ago",
@@ -146,8 +146,8 @@ export const taskCases: CasesOf<"tasks"> = ({ node, metrics }) => {
         })),
       ],
       silent: [
-        ...heldCases(),
         { about: "a rate limit of one claim in 10 minutes", series: withInvoices(rateLimited), at: "29m" },
+        ...heldCases(),
         { about: "the first claims precede the first scrape", series: withInvoices({ claims: "_ 9x39" }), at: "9m" },
         {
           about: "the only type has long tasks at its concurrency limit",
