@@ -24,7 +24,7 @@ export const taskMetrics = {
   deadLetters: gauge("tasks_dead_letters", "Unfinished dead letters, by the type that they came from.", ["type"]),
   typeQueueUsage: gauge(
     "task_type_queue_usage_ratio",
-    "The waiting tasks and dead letters of a type, as a fraction of its limit or of its share of tasks.max_queued.",
+    "The waiting tasks and dead letters of a type, as a fraction of its nearest limit or of its share of tasks.max_queued.",
     ["type"],
   ),
   typeBytes: gauge("task_type_bytes", "Estimated size of a type's tasks, by state (unfinished, finished).", [

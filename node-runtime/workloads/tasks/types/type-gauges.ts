@@ -68,9 +68,11 @@ async function readRows({ counts, policies, reader, settings, now }: TaskContext
     getPolicy(type).declared === undefined ? pending + running + scheduled : Number.MAX_SAFE_INTEGER;
   all.sort((a, b) => rank(b) - rank(a) || (a[0] < b[0] ? -1 : 1));
   const free = settings().maxQueued - all.reduce((sum, [, { queued }]) => sum + queued, 0);
-  const getQueueRatio = ([type, { queued }]: [string, TypeUsage]): number => {
-    const share = isDeclared(getPolicy(type), "maxQueued") ? free + queued : getShare(free, queued);
-    return queued / Math.max(1, Math.min(share, getPolicy(type).maxQueued ?? Infinity));
+  const getQueueRatio = ([type, { queued, openBytes }]: [string, TypeUsage]): number => {
+    const policy = getPolicy(type);
+    const { maxQueued = Infinity, maxQueuedBytes = Infinity } = policy;
+    const share = isDeclared(policy, "maxQueued") ? free + queued : getShare(free, queued);
+    return Math.max(queued / Math.max(1, Math.min(share, maxQueued)), openBytes / maxQueuedBytes);
   };
   const toRow = async ([type, members]: [string, typeof all]): Promise<Row> => {
     const usage = sumUsage(members.map(([, each]) => each));
