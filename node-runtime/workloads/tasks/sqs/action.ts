@@ -1,5 +1,5 @@
 /** What the SQS actions share: their definition, their input and their queue. */
-import { queueNamePattern } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
+import { isFifoName, queueNamePattern } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import type { FastifyContextConfig, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
 import { getClientOrigin } from "../../../http/client-origin.ts";
@@ -76,12 +76,13 @@ export function parseQueueArn(arn: string): string | undefined {
 export interface Queue extends QueuePolicy {
   /** The task type. */
   readonly name: string;
+  readonly isFifo: boolean;
   readonly isDeadLetterQueue: boolean;
 }
 
 export function toQueue(name: string, policy: TypePolicy): Queue | undefined {
   const { queue, isDeadLetterQueue = false } = policy;
-  return queue && { ...queue, name, isDeadLetterQueue, redrive: getRedrivePolicy(policy) };
+  return queue && { ...queue, name, isFifo: isFifoName(name), isDeadLetterQueue, redrive: getRedrivePolicy(policy) };
 }
 
 /** @throws ApiProblem `forbidden` if the credential may not use the type, whether or not the queue exists */

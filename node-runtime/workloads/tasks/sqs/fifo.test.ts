@@ -15,8 +15,8 @@ async function setUp(test: TestContext, attributes: object = {}) {
   const send = (MessageBody: string, more = {}) =>
     sqs("SendMessage", { MessageBody, MessageGroupId: MessageBody[0], ...more });
   const handles = new Map<string | undefined, string | undefined>();
-  const receive = async (MaxNumberOfMessages = 10) => {
-    const { Messages = [] } = await sqs("ReceiveMessage", { MaxNumberOfMessages });
+  const receive = async (MaxNumberOfMessages = 10, more = {}) => {
+    const { Messages = [] } = await sqs("ReceiveMessage", { MaxNumberOfMessages, ...more });
     for (const { Body, ReceiptHandle } of Messages) handles.set(Body, ReceiptHandle);
     return Messages.map(({ Body }) => Body).join(" ");
   };
@@ -69,6 +69,43 @@ it("a duplicate is dropped for five minutes, even after its original was deleted
   );
 });
 
+it("a purge forgets the deduplication IDs", async (test) => {
+  const { sqs, send, receive } = await setUp(test);
+  await send("a1");
+  await sqs("PurgeQueue");
+  await send("a1");
+  await send("a1");
+  assert.equal(await receive(), "a1");
+});
+
+it("a high-throughput queue deduplicates within each group", async (test) => {
+  const Attributes = { DeduplicationScope: "messageGroup", FifoThroughputLimit: "perMessageGroupId" };
+  const { sqs, send, receive } = await setUp(test, Attributes);
+  for (const body of ["a1", "a2", "b1"]) await send(body, { MessageDeduplicationId: "same" });
+  assert.equal(await receive(), "a1 b1");
+  assert.deepEqual(
+    (await sqs("GetQueueAttributes", { AttributeNames: Object.keys(Attributes) }))["Attributes"],
+    Attributes,
+  );
+});
+
+it("a repeated receive attempt gets the same messages and restarts their timeout, until one is deleted", async (test) => {
+  const { sqs, send, receive, remove, wait } = await setUp(test);
+  for (const body of ["a1", "b1", "c1"]) await send(body);
+  const attempt = { ReceiveRequestAttemptId: "attempt" };
+  const first = await sqs("ReceiveMessage", { MaxNumberOfMessages: 2, ...attempt });
+  await wait(20);
+  assert.deepEqual(await sqs("ReceiveMessage", { MaxNumberOfMessages: 2, ...attempt }), first);
+  await wait(20);
+  assert.deepEqual(
+    [await receive(10, { ReceiveRequestAttemptId: "other" }), await receive(2, attempt)],
+    ["c1", "a1 b1"],
+  );
+  await remove("a1");
+  await send("d1");
+  assert.equal(await receive(2, attempt), "d1");
+});
+
 it("a dead letter unblocks its group, and a redrive appends it", async (test) => {
   const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn("dead.fifo"), maxReceiveCount: 1 });
   const { sqs, send, receive, remove, wait } = await setUp(test, { RedrivePolicy });
@@ -84,16 +121,18 @@ it("a dead letter unblocks its group, and a redrive appends it", async (test) =>
 
 it("the parameters must fit the kind of the queue", async (test) => {
   const { sqs, send } = await setUp(test, { ContentBasedDeduplication: "false" });
+  await sqs("CreateQueue", { QueueName: "standard" });
   const responses = [
     await send("a"),
     await send("a", { MessageDeduplicationId: "1", DelaySeconds: 5 }),
     await send("a", { MessageDeduplicationId: "1", MessageGroupId: undefined }),
     await sqs("CreateQueue", { QueueName: "other.fifo" }),
     await sqs("CreateQueue", { QueueName: "other", Attributes: { FifoQueue: "true" } }),
+    await sqs("StartMessageMoveTask", { SourceArn: queueArn("dead.fifo"), DestinationArn: queueArn("standard") }),
   ];
   const invalid = "InvalidParameterValueException";
   assert.deepEqual(
     responses.map(({ error }) => error),
-    [invalid, invalid, "MissingRequiredParameterException", invalid, invalid],
+    [invalid, invalid, "MissingRequiredParameterException", invalid, invalid, invalid],
   );
 });

@@ -1,12 +1,13 @@
 /** The SQS actions on messages. Sending submits a task, receiving claims it, and deleting completes it. */
-import { isFifoName } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
+import { LRUCache } from "lru-cache";
 import * as z from "zod";
 import { getRemoteHold } from "../../request-forwarder.ts";
 import { jsonNull } from "../../../common/json-text.ts";
 import { ApiProblem } from "../../../http/problem.ts";
+import type { ClaimRequest } from "../engine/claim-dispatcher.ts";
 import { hasCode } from "../problems.ts";
 import { getActor, toMilliseconds } from "../route-common.ts";
-import type { TaskState } from "../task.ts";
+import { isFinal, type TaskState } from "../task.ts";
 import { acknowledge } from "../transitions.ts";
 import { accountId, type Action, type Call, defineAction, getQueue, parseInput, type Queue } from "./action.ts";
 import { describeError, invalidParameter, sqsError } from "./errors.ts";
@@ -15,6 +16,7 @@ import {
   getSequenceNumber,
   type MessageInput,
   messageShape,
+  optionalId,
   type ParsedMessage,
   parseMessage,
   parseReceiptHandle,
@@ -36,6 +38,9 @@ const messageEntry = z.object(messageShape);
 const deletion = z.object({ ReceiptHandle: z.string() });
 const visibilityChange = deletion.extend({ VisibilityTimeout });
 
+/** The claims of recent receives, by attempt. A failover loses them, and their messages then wait for their timeout. */
+const attempts = new LRUCache<string, { id: string; token: number }[]>({ max: 10_000, ttl: 300_000 });
+
 export const messageActions: Readonly<Record<string, Action>> = {
   SendMessage: defineAction(send, { QueueUrl, ...messageShape }, async (call, input) => {
     const { draft, checksums } = toMessage(call, await getQueue(call, input.QueueUrl), input);
@@ -47,6 +52,9 @@ export const messageActions: Readonly<Record<string, Action>> = {
     const { Successful: valid, Failed } = await runBatch(input.Entries, (entry) =>
       toMessage(call, queue, parseInput(messageEntry, entry)),
     );
+    const [failure] = Failed;
+    // The later messages of a group must not overtake a rejected one.
+    if (failure !== undefined && queue.isFifo) throw invalidParameter(failure.Message);
     const total = valid.reduce((sum, { bytes }) => sum + bytes, 0);
     if (total > maxBatchBytes)
       throw sqsError(
@@ -74,6 +82,7 @@ export const messageActions: Readonly<Record<string, Action>> = {
       AttributeNames: names,
       MessageSystemAttributeNames: names,
       MessageAttributeNames: names,
+      ReceiveRequestAttemptId: optionalId,
     },
     (call, input) =>
       waitOutElection(call, input.WaitTimeSeconds, async () => {
@@ -81,21 +90,27 @@ export const messageActions: Readonly<Record<string, Action>> = {
         const queue = await getQueue(call, input.QueueUrl);
         const { maxClaim, maxWait } = deps.settings();
         const lease = toMilliseconds(input.VisibilityTimeout) ?? queue.lease;
-        const tasks = await deps.dispatcher.claim({
+        const claimRequest: ClaimRequest = {
           workerId: getActor(request),
           types: [queue.name],
           limit: Math.min(input.MaxNumberOfMessages, maxClaim),
           wait: Math.min(toMilliseconds(input.WaitTimeSeconds) ?? queue.wait, maxWait) - call.reply.elapsedTime,
           // Otherwise one response could contain a message twice.
           lease: Math.max(lease, 1_000),
-          takesGroups: isFifoName(queue.name),
+          takesGroups: queue.isFifo,
           // A new queue with the same name is a different one.
           isCurrent: ({ limits }) => limits.getPolicy(queue.name).queue?.createdAt === queue.createdAt,
           signal: request.signal,
           hold: getRemoteHold(call.reply),
-        });
-        if (lease === 0)
-          await Promise.allSettled(tasks.map(({ task, claim }) => makeVisible(call, task.id, claim?.token ?? 0)));
+        };
+        // A repeated attempt gets the same messages with a new timeout, if all of them are still in flight.
+        const attempt = [queue.name, input.ReceiveRequestAttemptId, claimRequest.workerId].join(" ");
+        const renewals = attempts.get(attempt)?.map(({ id, token }) => deps.service.heartbeat(id, token, lease));
+        const renewed = renewals && (await Promise.all(renewals).catch(() => undefined));
+        const tasks = renewed?.length ? renewed : await deps.dispatcher.claim(claimRequest);
+        const claims = tasks.map(({ task, claim }) => ({ id: task.id, token: claim?.token ?? 0 }));
+        if (queue.isFifo && input.ReceiveRequestAttemptId !== undefined) attempts.set(attempt, claims);
+        if (lease === 0) await Promise.allSettled(claims.map(({ id, token }) => makeVisible(call, id, token)));
         const wanted = {
           system: [...input.AttributeNames, ...input.MessageSystemAttributeNames],
           user: input.MessageAttributeNames,
@@ -131,7 +146,7 @@ function defineReport<Entry>(
 async function runBatch<Result extends object>(
   entries: z.output<typeof Entries>,
   run: (entry: object) => Result | Promise<Result>,
-): Promise<{ Successful: (Result & { Id: string })[]; Failed: object[] }> {
+): Promise<{ Successful: (Result & { Id: string })[]; Failed: { Message: string }[] }> {
   if (entries.length === 0) throw sqsError("EmptyBatchRequest", "There should be at least one entry in the request.");
   if (entries.length > 10)
     throw sqsError(
@@ -169,14 +184,15 @@ function toMessage({ deps, request }: Call, queue: Queue, input: MessageInput): 
   });
 }
 
-/** As in SQS, it is idempotent. The handle of an earlier receive works too, because the message has been processed. */
+/** As in SQS, it is idempotent. An expired handle works too, except in a FIFO queue, where it would unblock the group. */
 async function deleteMessage({ deps, request }: Call, queue: Queue, entry: z.output<typeof deletion>): Promise<object> {
-  const { id } = parseReceiptHandle(entry.ReceiptHandle, queue);
+  const { id, token } = parseReceiptHandle(entry.ReceiptHandle, queue);
   try {
-    await deps.service.change(id, (state) => [
-      state.task.type === queue.name ? acknowledge(state, deps.now()) : null,
-      getActor(request),
-    ]);
+    await deps.service.change(id, (state) => {
+      if (queue.isFifo && !isFinal(state.task.status) && state.claim?.token !== token)
+        throw invalidParameter("Value for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.");
+      return [state.task.type === queue.name ? acknowledge(state, deps.now()) : null, getActor(request)];
+    });
   } catch (error) {
     if (!hasCode(error, "not-found")) throw error;
   }

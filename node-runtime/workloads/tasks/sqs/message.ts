@@ -1,6 +1,5 @@
 /** Validates SQS messages, and converts between them and tasks. Pure. */
 import { createHash, hash } from "node:crypto";
-import { isFifoName } from "@quorumkit/schema/internal/workloads/tasks/declaration-rules.ts";
 import * as z from "zod";
 import { toJsonText } from "../../../common/json-text.ts";
 import type { Draft } from "../submission.ts";
@@ -20,7 +19,7 @@ type Attributes = Readonly<Record<string, Attribute>>;
 /** Not `z.record`, which drops an attribute named `__proto__`. */
 const attributeMap = z.custom<object>((value) => typeof value === "object" && value !== null && !Array.isArray(value));
 
-const token = z
+export const optionalId = z
   .string()
   .regex(/^[!-~]{1,128}$/)
   .optional();
@@ -30,8 +29,8 @@ export const messageShape = {
   DelaySeconds: z.int().min(0).max(900).optional(),
   MessageAttributes: attributeMap.default({}),
   MessageSystemAttributes: z.strictObject({ AWSTraceHeader: attribute.optional() }).default({}),
-  MessageGroupId: token,
-  MessageDeduplicationId: token,
+  MessageGroupId: optionalId,
+  MessageDeduplicationId: optionalId,
 };
 
 export type MessageInput = z.output<z.ZodObject<typeof messageShape>>;
@@ -93,7 +92,8 @@ export function parseMessage(
     group_id: input.MessageGroupId,
     deduplication_id: deduplicationId,
   };
-  const delay = input.DelaySeconds === undefined ? queue.delay : input.DelaySeconds * 1000;
+  const delay = input.DelaySeconds === undefined || queue.isFifo ? queue.delay : input.DelaySeconds * 1000;
+  const scope = [queue.name, queue.createdAt, queue.purgeId, queue.deduplicationPerGroup && input.MessageGroupId];
   const draft: Draft = {
     submission: {
       type: queue.name,
@@ -106,14 +106,14 @@ export function parseMessage(
       deadline: null,
       maxAttempts: unlimitedAttempts,
       message: { sender },
-      orderKey: isFifoName(queue.name) ? input.MessageGroupId : undefined,
+      orderKey: queue.isFifo ? input.MessageGroupId : undefined,
     },
     // The queue may have been changed or deleted since it was read.
     applyPolicy: (policy, at) => {
       if (policy.queue === undefined) throw queueDoesNotExist();
       return { deadline: at + policy.queue.retention };
     },
-    deduplicationId: deduplicationId && `${queue.name} ${queue.createdAt} ${deduplicationId}`,
+    deduplicationId: deduplicationId && [...scope, deduplicationId].join(" "),
   };
   return {
     draft,
@@ -133,7 +133,7 @@ function getDeduplicationId(input: MessageInput, queue: Queue): string | undefin
     invalidParameter(
       `Value for parameter ${name} is invalid. Reason: The request includes a parameter that is not valid for this queue type`,
     );
-  if (!isFifoName(queue.name)) {
+  if (!queue.isFifo) {
     if (id !== undefined) throw notValid("MessageDeduplicationId");
     return undefined;
   }

@@ -32,8 +32,10 @@ export const moveActions: Readonly<Record<string, Action>> = {
     async (call, { SourceArn, DestinationArn }) => {
       const { deps, request } = call;
       const source = await getByArn(call, SourceArn);
-      const destination = DestinationArn === undefined ? undefined : (await getByArn(call, DestinationArn)).name;
-      if (destination === source.name) throw invalidParameter("The source and the destination must differ.");
+      const target = DestinationArn === undefined ? undefined : await getByArn(call, DestinationArn);
+      const destination = target?.name;
+      if (destination === source.name || target?.isFifo === !source.isFifo)
+        throw invalidParameter("The destination must be a different queue of the same type as the source.");
       if (destination === undefined && !source.isDeadLetterQueue)
         throw invalidParameter("Source queue must be configured as a Dead Letter Queue.");
       const scope = { types: [source.name], destination, allowedTypes: getAllowedTypes(request) };

@@ -9,7 +9,7 @@ import { openStatuses } from "../bulk/bulk-actions.ts";
 import type { BulkRequest } from "../bulk/bulk-operation.ts";
 import { getActor, takePage } from "../route-common.ts";
 import { isOfType } from "../task.ts";
-import { createQueuePolicy, type QueuePolicy } from "../types/type-policy.ts";
+import { createQueuePolicy } from "../types/type-policy.ts";
 import {
   type Action,
   type Call,
@@ -112,25 +112,30 @@ export const queueActions: Readonly<Record<string, Action>> = {
     const { tags: Tags } = await getQueue(call, input.QueueUrl);
     return Object.keys(Tags).length === 0 ? {} : { Tags };
   }),
-  TagQueue: defineAction(manage, { QueueUrl, Tags: tags }, async (call, input) => {
-    const { name } = await getQueue(call, input.QueueUrl);
-    return updateTags(call, name, (current) => checkTags({ ...current, ...input.Tags }));
-  }),
-  UntagQueue: defineAction(manage, { QueueUrl, TagKeys: z.array(z.string()) }, async (call, input) => {
-    const { name } = await getQueue(call, input.QueueUrl);
-    return updateTags(call, name, (current) =>
+  TagQueue: defineAction(manage, { QueueUrl, Tags: tags }, (call, input) =>
+    updateTags(call, input.QueueUrl, (current) => checkTags({ ...current, ...input.Tags })),
+  ),
+  UntagQueue: defineAction(manage, { QueueUrl, TagKeys: z.array(z.string()) }, (call, input) =>
+    updateTags(call, input.QueueUrl, (current) =>
       Object.fromEntries(Object.entries(current).filter(([key]) => !input.TagKeys.includes(key))),
-    );
-  }),
+    ),
+  ),
   PurgeQueue: defineAction(manageMessages, { QueueUrl }, async (call, input) => {
-    const { id } = await call.deps.bulk.start(createPurge(call, await getQueue(call, input.QueueUrl)));
+    const { engine, policies, bulk } = call.deps;
+    const { name, isFifo } = await getQueue(call, input.QueueUrl);
+    const { id, actor } = await bulk.start(createPurge(call, name));
+    if (isFifo)
+      await engine.run((state) => {
+        const { queue, ...policy } = state.limits.getPolicy(name);
+        if (queue !== undefined) policies.set(state, name, actor, { ...policy, queue: { ...queue, purgeId: id } });
+      });
     await waitForOperation(call, id);
     return {};
   }),
   DeleteQueue: defineAction(manageMessages, { QueueUrl }, async (call, input) => {
     const { engine, policies, bulk } = call.deps;
     const queue = await getQueue(call, input.QueueUrl);
-    const purge = createPurge(call, queue);
+    const purge = createPurge(call, queue.name);
     const { id } = await engine.run((state) => {
       policies.change(state, queue.name, purge.actor, (policy) => {
         if (policy.queue === undefined) throw queueDoesNotExist();
@@ -163,25 +168,23 @@ async function listQueues(
   return { urls: page.map((name) => formatQueueUrl(request, name)), NextToken: nextCursor ?? undefined };
 }
 
-async function updateTags(
-  { deps, request }: Call,
-  name: string,
-  change: (current: QueuePolicy["tags"]) => QueuePolicy["tags"],
-): Promise<object> {
-  await deps.policies.update(name, getActor(request), (policy) => {
+async function updateTags(call: Call, url: string, change: (current: Queue["tags"]) => Queue["tags"]): Promise<object> {
+  const { name } = await getQueue(call, url);
+  await call.deps.policies.update(name, getActor(call.request), (policy) => {
     if (policy.queue === undefined) throw queueDoesNotExist();
     return { ...policy, queue: { ...policy.queue, tags: change(policy.queue.tags) } };
   });
   return {};
 }
 
-/** The spelling of an ARN does not count. */
-function comparable({ redrive, contentBasedDeduplication, ...queue }: Queue): object {
-  return [queue, redrive?.type, redrive?.maxAttempts, contentBasedDeduplication];
+/** Neither the spelling of an ARN nor an unset field counts. */
+function comparable({ redrive, ...queue }: Queue): object {
+  const fields = Object.entries<unknown>(queue).filter(([, value]) => value !== undefined);
+  return [Object.fromEntries(fields), redrive?.type, redrive?.maxAttempts];
 }
 
 /** Returns the operation that deletes the queue's unfinished tasks. */
-function createPurge({ request }: Call, { name }: Queue): BulkRequest {
+function createPurge({ request }: Call, name: string): BulkRequest {
   request.deletion = { queue: name };
   return { action: "delete", actor: getActor(request), types: [name], statuses: openStatuses };
 }

@@ -23,8 +23,12 @@ const counters = {
   ApproximateNumberOfMessagesDelayed: "scheduled",
 } as const;
 
-/** The attributes of a FIFO queue that have one possible value. */
-const fifoConstants = { FifoQueue: "true", DeduplicationScope: "queue", FifoThroughputLimit: "perQueue" } as const;
+/** The attributes of a FIFO queue that are off or on. Throughput has no quota, so its attribute is only stored. */
+const fifoFlags = {
+  ContentBasedDeduplication: { field: "contentBasedDeduplication", off: "false", on: "true" },
+  DeduplicationScope: { field: "deduplicationPerGroup", off: "queue", on: "messageGroup" },
+  FifoThroughputLimit: { field: "throughputPerGroup", off: "perQueue", on: "perMessageGroupId" },
+} as const;
 
 const noEncryption = "messages are not encrypted at rest; use an encrypted disk";
 
@@ -48,26 +52,26 @@ export async function parseAttributes(
     const reason = unsupported.get(name);
     if (isKeyOf(numbers, name)) changes[numbers[name].field] = parseNumber(name, value, call.deps.settings());
     else if (name === "RedrivePolicy") changes.redrive = await parseRedrivePolicy(call, queue, value);
-    else if (isKeyOf(fifoConstants, name)) checkFifoConstant(queue, name, value);
-    else if (name === "ContentBasedDeduplication") changes.contentBasedDeduplication = parseDeduplication(queue, value);
+    else if (name === "FifoQueue") checkQueueKind(queue, value);
+    else if (isKeyOf(fifoFlags, name)) changes[fifoFlags[name].field] = parseFifoFlag(queue, name, value);
     else if (reason === undefined) throw unknownAttribute(name);
     else if (!/^(?:false)?$/i.test(value)) throw sqsError("UnsupportedOperation", `${name}: ${reason}`);
   }
   return changes;
 }
 
-function checkFifoConstant(queue: string, name: keyof typeof fifoConstants, value: string): void {
-  if (!isFifoName(queue)) {
-    if (!/^(?:false)?$/i.test(value)) throw invalidParameter(`${name} requires a queue name that ends in .fifo.`);
-  } else if (value.toLowerCase() !== fifoConstants[name].toLowerCase())
-    throw sqsError("InvalidAttributeValue", `${name} must be ${fifoConstants[name]}; other values are not supported.`);
+function checkQueueKind(queue: string, value: string): void {
+  if (isFifoName(queue) === (value.toLowerCase() === "true")) return;
+  if (isFifoName(queue)) throw sqsError("InvalidAttributeValue", "FifoQueue must be true if the name ends in .fifo.");
+  if (!/^(?:false)?$/i.test(value)) throw invalidParameter("FifoQueue requires a queue name that ends in .fifo.");
 }
 
-function parseDeduplication(queue: string, value: string): true | undefined {
-  if (/^(?:false)?$/i.test(value)) return undefined;
-  if (!isFifoName(queue)) throw unknownAttribute("ContentBasedDeduplication");
-  if (value.toLowerCase() === "true") return true;
-  throw sqsError("InvalidAttributeValue", "Invalid value for the parameter ContentBasedDeduplication.");
+function parseFifoFlag(queue: string, name: keyof typeof fifoFlags, value: string): true | undefined {
+  const { off, on } = fifoFlags[name];
+  if (value === "" || value.toLowerCase() === off.toLowerCase()) return undefined;
+  if (!isFifoName(queue)) throw unknownAttribute(name);
+  if (value.toLowerCase() === on.toLowerCase()) return true;
+  throw sqsError("InvalidAttributeValue", `Invalid value for the parameter ${name}. It must be ${off} or ${on}.`);
 }
 
 function parseNumber(name: keyof typeof numbers, value: string, { maxPayloadBytes }: TaskSettings): number {
@@ -97,8 +101,7 @@ async function parseRedrivePolicy(call: Call, queue: string, value: string): Pro
   const target = await findQueue(call, parseQueueArn(data.deadLetterTargetArn) ?? "");
   if (target === undefined) throw invalid("Dead letter target does not exist");
   if (target.name === queue) throw invalid("A queue cannot be its own dead-letter queue");
-  if (isFifoName(target.name) !== isFifoName(queue))
-    throw invalid("Dead-letter queue must be same type of queue as the source");
+  if (target.isFifo !== isFifoName(queue)) throw invalid("Dead-letter queue must be same type of queue as the source");
   return { type: target.name, maxAttempts: data.maxReceiveCount, arn: data.deadLetterTargetArn };
 }
 
@@ -113,7 +116,8 @@ export async function formatAttributes(
   const needsCounts = Object.keys(counters).some(isWanted);
   const counts =
     (needsCounts ? (await deps.counts.current("scheduled")).get(queue.name) : undefined) ?? emptyLedger.counts;
-  const fifo = { ...fifoConstants, ContentBasedDeduplication: String(queue.contentBasedDeduplication === true) };
+  const flags = Object.entries(fifoFlags).map(([name, { field, off, on }]) => [name, queue[field] ? on : off] as const);
+  const fifo = [["FifoQueue", "true"] as const, ...flags];
   const all: Record<string, string | number | undefined> = {
     ...Object.fromEntries(Object.entries(numbers).map(([name, { field, unit }]) => [name, queue[field] / unit])),
     ...Object.fromEntries(Object.entries(counters).map(([name, status]) => [name, counts[status]])),
@@ -128,9 +132,7 @@ export async function formatAttributes(
         maxReceiveCount: redrive.maxAttempts,
       }),
     SqsManagedSseEnabled: "false",
-    ...Object.fromEntries(
-      Object.entries(fifo).map(([name, value]) => [name, isFifoName(queue.name) ? value : undefined]),
-    ),
+    ...Object.fromEntries(fifo.map(([name, value]) => [name, queue.isFifo ? value : undefined])),
   };
   const unknown = names.find((name) => name !== "All" && !Object.hasOwn(all, name) && !unsupported.has(name));
   if (unknown !== undefined) throw unknownAttribute(unknown);

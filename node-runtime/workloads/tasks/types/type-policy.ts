@@ -20,6 +20,10 @@ export interface QueuePolicy {
   readonly maxBytes: number;
   readonly redrive?: RedrivePolicy | undefined;
   readonly contentBasedDeduplication?: true | undefined;
+  readonly deduplicationPerGroup?: true | undefined;
+  readonly throughputPerGroup?: true | undefined;
+  /** The latest purge of a FIFO queue. Deduplication IDs from before it no longer count. */
+  readonly purgeId?: string;
   readonly tags: Readonly<Record<string, string>>;
 }
 
