@@ -14,6 +14,7 @@ from collections import Counter
 import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
+from fifo_differences import check_fifo_differences
 from invalid_requests import check_invalid_requests
 from moto.server import ThreadedMotoServer
 
@@ -25,13 +26,14 @@ SETTINGS = {
     "MessageRetentionPeriod": ["3600", "1209600"],
     "ReceiveMessageWaitTimeSeconds": ["0", "20"],
 }
+FIFO_ATTRIBUTES = ["FifoQueue", "ContentBasedDeduplication", "DeduplicationScope", "FifoThroughputLimit"]
 COUNTS = ["ApproximateNumberOfMessages" + suffix for suffix in ["", "Delayed", "NotVisible"]]
 TEXTS = ["a", " padded ", '{"a": 1.0, "a": 2e400}', "null", "007", "Łódź 😀 \ufffd", "<&>\"'\\\t\r\n", "x" * 1100]
 ATTRIBUTE_NAMES = ["a", "B", "trace.id", "trace.span", "_x-1", "10", "9", "constructor", "__proto__"]
 # They differ between any two servers. Only their presence is compared.
 OPAQUE = {"ReceiptHandle", "SenderId", "SentTimestamp", "ApproximateFirstReceiveTimestamp", "Message"}
-# SQS documents these fields.
-MISSING_IN_MOTO = {"DeadLetterQueueSourceArn", "MD5OfMessageSystemAttributes"}
+# SQS documents these fields. moto's sequence numbers are random or missing: see fifo_differences.py.
+MISSING_IN_MOTO = {"DeadLetterQueueSourceArn", "MD5OfMessageSystemAttributes", "SequenceNumber"}
 
 
 class Server:
@@ -51,6 +53,7 @@ class Server:
         self.prefixes = {"url:": probe.removesuffix("probe"), "arn:": arn.removesuffix("probe")}
         self.numbers = {}
         self.handles = {}
+        self.deliveries = []
 
     def encode(self, value, key=None):
         if key == "RedrivePolicy" and isinstance(value, dict):
@@ -87,6 +90,7 @@ class Server:
         except ClientError as error:
             return {"Error": error.response["Error"]["Code"], "Class": type(error).__name__}
         del response["ResponseMetadata"]
+        self.deliveries += [self.numbers[message["MessageId"]] for message in response.get("Messages", [])]
         return self.decode(response)
 
     def receive_all(self, **request):
@@ -103,16 +107,20 @@ def sort_key(item):
 
 
 class Round:
+    suffix = ""
+    attributes = {"VisibilityTimeout": "600"}
+    attribute_names = [*SETTINGS, "QueueArn", "RedrivePolicy"]
+
     def __init__(self, servers, rng, prefix, outcomes):
         self.servers, self.rng, self.prefix, self.outcomes = servers, rng, prefix, outcomes
-        self.names = [prefix + name for name in ["a", "a-b", "B_1"]]
-        self.dead_letters = prefix + "dead"
+        self.names = [prefix + name + self.suffix for name in ["a", "a-b", "B_1"]]
+        self.dead_letters = prefix + "dead" + self.suffix
         self.in_flight = {name: [] for name in [*self.names, self.dead_letters]}
         self.history = []
         for server in servers:
             server.numbers.clear()
         for name in self.in_flight:
-            self.compare("create_queue", QueueName=name, Attributes={"VisibilityTimeout": "600"})
+            self.compare("create_queue", QueueName=name, Attributes=self.attributes)
 
     def compare(self, action, **request):
         ours, reference = [
@@ -160,7 +168,7 @@ class Round:
     def manage(self, name, queue):
         tags = {key: self.rng.choice(["", "x", "Łódź"]) for key in self.some(["team", "Team", "a b"], 1)}
         action, request = self.rng.choice([
-            ("create_queue", {"QueueName": name, "Attributes": {"VisibilityTimeout": "600", **self.settings(name)}}),
+            ("create_queue", {"QueueName": name, "Attributes": {**self.attributes, **self.settings(name)}}),
             ("set_queue_attributes", {**queue, "Attributes": self.settings(name)}),
             ("set_queue_attributes", {**queue, "Attributes": self.settings(name)}),
             ("tag_queue", {**queue, "Tags": tags}),
@@ -169,7 +177,7 @@ class Round:
         self.compare(action, **request)
 
     def inspect(self, name, queue):
-        names = self.some([*SETTINGS, "QueueArn", "RedrivePolicy"], 1, 7)
+        names = self.some(self.attribute_names, 1, 7)
         action, request = self.rng.choice([
             ("get_queue_attributes", {**queue, "AttributeNames": names}),
             ("get_queue_attributes", {**queue, "AttributeNames": COUNTS}),
@@ -219,7 +227,7 @@ class Round:
         self.compare(self.rng.choice(["purge_queue", "purge_queue" if name == self.dead_letters else "delete_queue"]), **queue)
         self.in_flight[name] = []
         if self.rng.random() < 0.8:
-            self.compare("create_queue", QueueName=name, Attributes={"VisibilityTimeout": "600"})
+            self.compare("create_queue", QueueName=name, Attributes=self.attributes)
 
     def check_timeouts(self):
         """Long polls wait for a delay and a visibility timeout. A receipt handle outlives its timeout."""
@@ -234,6 +242,103 @@ class Round:
         assert self.compare("receive_message", **queue, WaitTimeSeconds=1) == {}
 
 
+class FifoRound(Round):
+    """Avoids the cases in which moto differs from SQS. They are in fifo_differences.py."""
+
+    suffix = ".fifo"
+    attributes = {**Round.attributes, "FifoQueue": "true"}
+    attribute_names = [*Round.attribute_names, *FIFO_ATTRIBUTES]
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.serial = 0
+        self.groups = {}
+        # The messages that have never been received, so that moto still knows their deduplication IDs.
+        self.waiting = {name: [] for name in self.in_flight}
+
+    def settings(self, name):
+        settings = {**super().settings(name), **self.maybe(ContentBasedDeduplication=["true", "true", "false"])}
+        return {each: value for each, value in settings.items() if each != "DelaySeconds"}
+
+    def message(self, texts):
+        message = super().message(texts)
+        self.serial += 1
+        message["MessageBody"] += str(self.serial)
+        message["MessageGroupId"] = self.rng.choice(["a", "b", "c", "!~"])
+        if message.get("DelaySeconds"):
+            del message["DelaySeconds"]
+        return message if self.rng.random() < 0.2 else {**message, "MessageDeduplicationId": f"d-{self.serial}"}
+
+    def send(self, name, queue):
+        if name == self.dead_letters:
+            return self.receive(name, queue)
+        if self.waiting[name] and self.rng.random() < 0.3:
+            return self.send_duplicate(queue, self.rng.choice(self.waiting[name]))
+        if self.rng.random() < 0.6:
+            messages = [self.message(TEXTS)]
+            result = self.compare("send_message", **queue, **messages[0])
+            sent = [] if "Error" in result else [result]
+        else:
+            messages = [self.message(TEXTS[:-1]) for _ in range(self.rng.randint(1, 6))]
+            entries = [{"Id": f"e-{at}", **each} for at, each in enumerate(messages)]
+            sent = self.compare("send_message_batch", **queue, Entries=entries).get("Successful", [])
+        for message, result in zip(messages, sent):
+            self.groups[result["MessageId"]] = message["MessageGroupId"]
+            self.waiting[name].append(message)
+
+    def send_duplicate(self, queue, original):
+        """The copy is in a different group. The next receive shows whether it was dropped."""
+        body = {"MessageBody": "copy"} if "MessageDeduplicationId" in original else {}
+        copy = {**original, **body, "MessageGroupId": "copies"}
+        # moto responds with a new message ID, so only the errors are compared.
+        errors = []
+        for server in self.servers:
+            numbers = dict(server.numbers)
+            errors.append(server.call("send_message", **queue, **copy).get("Error"))
+            server.numbers = numbers
+        self.history.append(f"duplicate {queue} {copy}"[:400])
+        assert errors[0] == errors[1], errors
+        self.outcomes[errors[0] or "duplicate"] += 1
+
+    def receive(self, name, queue):
+        """Takes all available messages at once, or the first one of each group. Compares the order within each group."""
+        for server in self.servers:
+            server.deliveries.clear()
+        visible = self.compare("get_queue_attributes", **queue, AttributeNames=COUNTS).get("Attributes", {})
+        # Which messages fill a batch is up to the server.
+        fits = int(visible.get("ApproximateNumberOfMessages", 0)) <= 10
+        limit = self.rng.choice([1, 10, 10]) if fits else 1
+        request = {"MaxNumberOfMessages": limit, "AttributeNames": ["All"], "MessageAttributeNames": ["All"]}
+        if name == self.dead_letters:
+            # Dead letters do not block their groups here, so they are compared in one batch.
+            if fits:
+                self.compare("receive_all", **queue, **{**request, "MaxNumberOfMessages": 10})
+            return self.compare("purge_queue", **queue)
+        messages = self.compare("receive_all", **queue, **request)["Messages"]
+        ours, reference = [sorted(server.deliveries, key=self.groups.get) for server in self.servers]
+        assert ours == reference, f"ours: {ours}, moto: {reference}"
+        self.in_flight[name] += [each["MessageId"] for each in messages]
+        self.waiting[name] = []
+
+    def settle(self, name, queue):
+        """Deletes the first in-flight messages of a group, or makes all of them visible."""
+        if not self.in_flight[name]:
+            return self.receive(name, queue)
+        group = self.groups[self.rng.choice(self.in_flight[name])]
+        handles = [each for each in self.in_flight[name] if self.groups[each] == group]
+        if self.rng.random() < 0.5:
+            action, more = "delete_message_batch", {}
+            handles = handles[: self.rng.randint(1, len(handles))]
+        else:
+            action, more = "change_message_visibility_batch", {"VisibilityTimeout": 0}
+        self.compare(action, **queue, Entries=[{"Id": str(each), "ReceiptHandle": each, **more} for each in handles])
+        self.in_flight[name] = [each for each in self.in_flight[name] if each not in handles]
+
+    def clear(self, name, queue):
+        super().clear(name, queue)
+        self.waiting[name] = []
+
+
 def main(seed, rounds, steps):
     # Unlike SQS, the Coordinator has finished a purge when it responds, so it allows the next one immediately.
     os.environ["MOTO_SQS_ENFORCE_STRICT_QUEUE_PURGE_BEHAVIOUR"] = "false"
@@ -246,9 +351,11 @@ def main(seed, rounds, steps):
     ]
     outcomes = Counter()
     check_invalid_requests(*servers)
+    check_fifo_differences(*servers)
     Round(servers, None, "timeouts-", outcomes).check_timeouts()
     for number in range(rounds):
-        current = Round(servers, random.Random(f"{seed}-{number}"), f"r{number}-", outcomes)
+        kind = FifoRound if number % 3 == 2 else Round
+        current = kind(servers, random.Random(f"{seed}-{number}"), f"r{number}-", outcomes)
         for _ in range(steps):
             current.step()
     print(f"seed {seed}: {outcomes.total()} equal results: {dict(outcomes)}")

@@ -2,6 +2,8 @@
 
 VALUE = "InvalidParameterValue"
 SIZE = {"MaximumMessageSize": "1024"}
+FIFO = {"FifoQueue": "true"}
+IDS = {"MessageGroupId": "g", "MessageDeduplicationId": "d"}
 
 
 def send(body="x", **more):
@@ -26,6 +28,11 @@ def configure(**attributes):
 
 def redrive(target, **more):
     return configure(RedrivePolicy={"deadLetterTargetArn": f"arn:{target}", **more})
+
+
+def fifo(case):
+    """Sends the request to a FIFO queue without content-based deduplication."""
+    return *case, FIFO
 
 
 SAME_AS_MOTO = [
@@ -53,6 +60,16 @@ SAME_AS_MOTO = [
     ("change_message_visibility", {"ReceiptHandle": "h", "VisibilityTimeout": 43_201}),
     handle_batch("change_message_visibility", "a", VisibilityTimeout=43_201),
     handle_batch("delete_message"),
+    *[("create_queue", {"QueueName": name, "Attributes": FIFO}) for name in ["new", ".fifo", "x" * 76 + ".fifo"]],
+    *[
+        ("create_queue", {"QueueName": "probe.fifo", "Attributes": {**FIFO, name: value}})
+        for name, value in [("ContentBasedDeduplication", "true"), ("DeduplicationScope", "messageGroup")]
+    ],
+    fifo(send(MessageDeduplicationId="d")),
+    fifo(send(MessageGroupId="g")),
+    fifo(send(**IDS, DelaySeconds=1)),
+    fifo(send_batch("a", MessageGroupId="g")),
+    fifo(send_batch("a", **IDS, DelaySeconds=1)),
 ]
 
 # By moto's difference: the requests, and the exception class or error code of SQS.
@@ -92,17 +109,43 @@ DIFFERENT_FROM_MOTO = {
         (handle_batch("change_message_visibility"), "EmptyBatchRequest"),
     ],
     "moto fails the whole batch for one oversized message": [(send_batch("a", body="x" * 1025), f"entry: {VALUE}")],
+    # The API model marks it as optional, but SQS requires it: https://github.com/aws/aws-sdk-go-v2/issues/2250
+    "moto reports a missing timeout as an invalid one": [
+        (handle_batch("change_message_visibility", "a"), "entry: MissingParameter")
+    ],
+    "moto allows the suffix .fifo for a standard queue": [(("create_queue", {"QueueName": "new.fifo"}), VALUE)],
+    "moto does not check the attributes of FIFO queues": [
+        (configure(ContentBasedDeduplication="true"), "InvalidAttributeName"),
+        (configure(DeduplicationScope="messageGroup"), "InvalidAttributeName"),
+        (configure(FifoThroughputLimit="perMessageGroupId"), "InvalidAttributeName"),
+        (fifo(configure(FifoQueue="false")), "InvalidAttributeValue"),
+        (fifo(configure(DeduplicationScope="group")), "InvalidAttributeValue"),
+        (fifo(configure(FifoThroughputLimit="none")), "InvalidAttributeValue"),
+    ],
+    "moto does not check group and deduplication IDs": [
+        (send(**IDS), VALUE),
+        *[(fifo(send(**{**IDS, name: value})), VALUE) for name in IDS for value in ["a b", "x" * 129]],
+    ],
+    "moto has a different code for a batch without a group": [(fifo(send_batch("a", MessageDeduplicationId="d")), VALUE)],
+    "moto allows a FIFO dead-letter queue for a standard queue, and has a different code for the reverse": [
+        (redrive("probe.fifo", maxReceiveCount=1), VALUE),
+        (fifo(redrive("probe", maxReceiveCount=1)), VALUE),
+    ],
 }
 
 
 def check_invalid_requests(*servers):
     mismatches = []
 
-    def call(number, action, request):
+    for server in servers:
+        server.call("create_queue", QueueName="probe.fifo", Attributes=FIFO)
+
+    def call(number, action, request, attributes=SIZE):
         # A new queue for each case, because moto applies some of them.
+        name = f"invalid-{number}.fifo" if attributes == FIFO else f"invalid-{number}"
         for server in servers:
-            server.call("create_queue", QueueName=f"invalid-{number}", Attributes=SIZE)
-        queue = {} if "QueueName" in request else {"QueueUrl": f"url:invalid-{number}"}
+            server.call("create_queue", QueueName=name, Attributes=attributes)
+        queue = {} if "QueueName" in request else {"QueueUrl": f"url:{name}"}
         return [server.call(action, **{**queue, **request}) for server in servers]
 
     def name_error(result):

@@ -11,12 +11,11 @@ const expectsGoAws = /^KeyError: 'Error'$/;
 const expectedFailures: Record<string, RegExp> = {
   // The SNS client expects XML.
   "test_SQSBaseExchangeTypes::test_fanout": /^botocore\.parsers\.ResponseParserError: .* invalid XML/,
-  "test_SQSDelaySeconds::test_fifo_queue_sends_no_delay": /FIFO queues are not supported/,
   "test_ack_invalid_receipt_with_backoff[InvalidParameterValue]": expectsGoAws,
   "test_ack_invalid_receipt_with_backoff[ReceiptHandleIsInvalid]": expectsGoAws,
 };
 
-test("kombu's tests pass, except those that need SNS, FIFO queues or GoAws", async (t) => {
+test("kombu's tests pass, except those that need SNS or GoAws", async (t) => {
   const env = await startSingleNode(t);
   const { hostname, port } = new URL(env.ADDRESS);
   const { stdout, stderr } = await tryRun(
@@ -29,5 +28,5 @@ test("kombu's tests pass, except those that need SNS, FIFO queues or GoAws", asy
   assert.deepEqual(failures.map(([, name]) => name).sort(), Object.keys(expectedFailures).sort(), stdout + stderr);
   for (const [, name = "", message = ""] of failures) assert.match(message, expectedFailures[name] as RegExp, name);
   assert.match(stdout, /_ test_SQSBaseExchangeTypes.test_fanout _(?:(?!\n__)[^])*SQS\/SNS\.py/);
-  assert.match(stdout, /\b4 failed, 38 passed/);
+  assert.match(stdout, /\b3 failed, 39 passed/);
 });
