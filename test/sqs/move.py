@@ -56,4 +56,25 @@ while messages := ours.receive_message(QueueUrl=target, MessageAttributeNames=["
 assert len(received) == len(sent) and dict(received) == sent, received
 left = read_attributes(aws, source)
 assert left["ApproximateNumberOfMessages"] == left["ApproximateNumberOfMessagesNotVisible"] == "0", left
+
+fifo = {
+    "FifoQueue": "true",
+    "ContentBasedDeduplication": "true",
+    "DeduplicationScope": "messageGroup",
+    "FifoThroughputLimit": "perMessageGroupId",
+}
+source = aws.create_queue(QueueName="orders.fifo", Attributes=fifo)["QueueUrl"]
+# Equal bodies must not become duplicates.
+sent = [(group, f"step {number // 2}") for number in range(8) for group in "ab"]
+for number, (group, body) in enumerate(sent):
+    aws.send_message(QueueUrl=source, MessageBody=body, MessageGroupId=group, MessageDeduplicationId=str(number))
+
+move("orders.fifo")
+target = ours.get_queue_url(QueueName="orders.fifo")["QueueUrl"]
+assert fifo.items() <= read_attributes(ours, target).items()
+received = []
+while messages := ours.receive_message(QueueUrl=target, AttributeNames=["MessageGroupId"]).get("Messages"):
+    received.append((messages[0]["Attributes"]["MessageGroupId"], messages[0]["Body"]))
+    ours.delete_message(QueueUrl=target, ReceiptHandle=messages[0]["ReceiptHandle"])
+assert sorted(received, key=lambda message: message[0]) == sorted(sent), received
 moto.stop()
