@@ -82,10 +82,24 @@ function toWire({ compare = [], then = [], else: otherwise = [] }: TxnRequest): 
   };
 }
 
-/** Encodes a single request as is. In a batch, unconditional requests are flattened and conditional ones are nested. */
-export function encodeBatch(requests: readonly TxnRequest[]): WireRequest {
+/**
+ * Returns one transaction that does what all of these do, if they differ only in `then`. Plain writes do, because a layer of
+ * the store adds the same condition to each. etcd then checks it once, and nests nothing.
+ */
+function merge(requests: readonly TxnRequest[]): TxnRequest | undefined {
   const [first] = requests;
-  if (requests.length === 1 && first !== undefined) return toWire(first);
+  if (first === undefined || requests.length === 1) return first;
+  const isSame = (left: readonly object[] = [], right: readonly object[] = []): boolean =>
+    left.length === right.length && left.every((item, index) => item === right[index]);
+  if (!requests.every((each) => isSame(each.compare, first.compare) && isSame(each.else, first.else))) return undefined;
+  const then = requests.flatMap((each) => each.then ?? []);
+  return needsNesting(then) ? undefined : { ...first, then };
+}
+
+/** If the requests cannot be merged, the unconditional ones are flattened and the conditional ones are nested. */
+export function encodeBatch(requests: readonly TxnRequest[]): WireRequest {
+  const merged = merge(requests);
+  if (merged !== undefined) return toWire(merged);
   return {
     success: requests.flatMap((request) =>
       isConditional(request) ? { request_txn: toWire(request) } : (request.then ?? []).map(toRequestOp),
@@ -104,9 +118,14 @@ function toTxnResult(request: TxnRequest, response: WireResponse, revision: numb
 
 export function decodeBatch(requests: readonly TxnRequest[], response: WireResponse): TxnResult[] {
   const revision = Number(response.header.revision);
-  const [first] = requests;
-  if (requests.length === 1 && first !== undefined) return [toTxnResult(first, response, revision)];
+  const merged = merge(requests);
   let position = 0;
+  if (merged !== undefined) {
+    const { succeeded, results } = toTxnResult(merged, response, revision);
+    return requests.map(({ then = [] }) => {
+      return { succeeded, revision, results: succeeded ? results.slice(position, (position += then.length)) : results };
+    });
+  }
   return requests.map((request) => {
     if (isConditional(request)) {
       const nested = response.responses[position]?.response_txn;

@@ -170,3 +170,29 @@ test("batches large transactions only up to etcd's size limit", async () => {
     many.reduce((sum, { then = [] }) => sum + then.length, 0),
   );
 });
+
+test("transactions with the same guard each get their own results, or all fail", async () => {
+  const { store } = opened;
+  const compare: Compare[] = [{ key: "guard", target: "version", operator: "=", value: 0 }];
+  const otherwise: Operation[] = [{ operation: "get", key: "guard" }];
+  const write = (value: string): Promise<TxnResult[]> =>
+    Promise.all(
+      [1, 3, 2, 1].map((length, index) => {
+        const then = Array.from({ length }, (_, number) => `guarded/${index}/${number}`);
+        return store.txn({ compare, then: then.map((key) => ({ operation: "put", key, value })), else: otherwise });
+      }),
+    );
+  await write("first");
+  const accepted = await write("second");
+  assert.equal(new Set(accepted.map(({ revision }) => revision)).size, 1);
+  const previous = ["guarded/2/0", "guarded/2/1"].map((key) => ({ previous: { key, value: "first" } }));
+  assert.partialDeepStrictEqual(accepted[2]?.results, previous);
+  assert.deepEqual(
+    accepted.map(({ results }) => results.length),
+    [1, 3, 2, 1],
+  );
+  await store.txn({ then: [{ operation: "put", key: "guard", value: "set" }] });
+  for (const rejected of await write("third"))
+    assert.partialDeepStrictEqual(rejected, { succeeded: false, results: [{ entry: { value: "set" } }] });
+  assert.equal((await store.get("guarded/1/2"))?.value, "second");
+});
