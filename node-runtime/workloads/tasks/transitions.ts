@@ -209,14 +209,10 @@ function hasRejectedResult({ rejectedReport }: Claim): boolean {
 
 /** Moves a pending or failed task to a dead-letter queue. */
 export function deadLetter({ task }: TaskState, type: string, retention: number | undefined, now: number): Transition {
-  const deadline = getMovedDeadline(task, retention);
-  const moved = {
-    ...task,
-    type,
-    deadline,
-    finishedAt: null,
-    deadLetter: { source: task.type, attempts: task.attempts },
-  };
+  // As in SQS, the retention of a FIFO message restarts.
+  const waiting = { ...task, finishedAt: null, ...(task.message && task.orderKey && { restartedAt: now }) };
+  const deadline = getMovedDeadline(waiting, retention);
+  const moved = { ...waiting, type, deadline, deadLetter: { source: task.type, attempts: task.attempts } };
   return { action: "dead-letter", after: { task: requeue(moved, now), claim: null }, reason: `from ${task.type}` };
 }
 

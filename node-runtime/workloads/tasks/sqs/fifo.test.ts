@@ -108,11 +108,21 @@ it("a repeated receive attempt gets the same messages and restarts their timeout
 
 it("a dead letter unblocks its group, and a redrive appends it", async (test) => {
   const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn("dead.fifo"), maxReceiveCount: 1 });
-  const { sqs, send, receive, remove, wait } = await setUp(test, { RedrivePolicy });
+  const {
+    sqs,
+    send,
+    receive,
+    remove,
+    wait,
+    clock,
+    tasks: { reader },
+  } = await setUp(test, { RedrivePolicy });
   for (const body of ["a1", "a2", "a3"]) await send(body);
   assert.equal(await receive(2), "a1 a2");
   await wait(30);
   assert.equal(await receive(), "a3");
+  const { tasks } = await reader.list({ types: ["dead.fifo"], status: "pending", limit: 1, order: "ascending" });
+  assert.equal(tasks[0]?.task.deadline, clock.time + 4 * 86_400_000);
   await sqs("StartMessageMoveTask", { SourceArn: queueArn("dead.fifo") });
   assert.equal(await receive(), "");
   await remove("a3");

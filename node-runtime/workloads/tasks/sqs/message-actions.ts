@@ -103,14 +103,9 @@ export const messageActions: Readonly<Record<string, Action>> = {
           signal: request.signal,
           hold: getRemoteHold(call.reply),
         };
-        // A repeated attempt gets the same messages with a new timeout, if all of them are still in flight.
-        const attempt = [queue.name, input.ReceiveRequestAttemptId, claimRequest.workerId].join(" ");
-        const renewals = attempts.get(attempt)?.map(({ id, token }) => deps.service.heartbeat(id, token, lease));
-        const renewed = renewals && (await Promise.all(renewals).catch(() => undefined));
-        const tasks = renewed?.length ? renewed : await deps.dispatcher.claim(claimRequest);
-        const claims = tasks.map(({ task, claim }) => ({ id: task.id, token: claim?.token ?? 0 }));
-        if (queue.isFifo && input.ReceiveRequestAttemptId !== undefined) attempts.set(attempt, claims);
-        if (lease === 0) await Promise.allSettled(claims.map(({ id, token }) => makeVisible(call, id, token)));
+        const tasks = await claimOrRenew(call, claimRequest, queue.isFifo ? input.ReceiveRequestAttemptId : undefined);
+        if (lease === 0)
+          await Promise.allSettled(tasks.map(({ task, claim }) => makeVisible(call, task.id, claim?.token ?? 0)));
         const wanted = {
           system: [...input.AttributeNames, ...input.MessageSystemAttributeNames],
           user: input.MessageAttributeNames,
@@ -121,6 +116,18 @@ export const messageActions: Readonly<Record<string, Action>> = {
   ...defineReport("DeleteMessage", deletion, deleteMessage),
   ...defineReport("ChangeMessageVisibility", visibilityChange, changeVisibility),
 };
+
+/** A repeated attempt gets the same messages with a new timeout, if all of them are still in flight. */
+async function claimOrRenew({ deps }: Call, request: ClaimRequest, attemptId?: string): Promise<readonly TaskState[]> {
+  if (attemptId === undefined) return deps.dispatcher.claim(request);
+  const attempt = [...request.types, attemptId, request.workerId].join(" ");
+  const renewals = attempts.get(attempt)?.map(({ id, token }) => deps.service.heartbeat(id, token, request.lease));
+  const renewed = await Promise.all(renewals ?? []).catch(() => []);
+  const tasks = renewed.length > 0 ? renewed : await deps.dispatcher.claim(request);
+  const claims = tasks.map(({ task, claim }) => ({ id: task.id, token: claim?.token ?? 0 }));
+  attempts.set(attempt, claims);
+  return tasks;
+}
 
 /** Defines an action on a received message, and its batch form. */
 function defineReport<Entry>(
