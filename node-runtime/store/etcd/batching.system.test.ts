@@ -179,7 +179,11 @@ test("transactions with the same guard each get their own results, or all fail",
     Promise.all(
       [1, 3, 2, 1].map((length, index) => {
         const then = Array.from({ length }, (_, number) => `guarded/${index}/${number}`);
-        return store.txn({ compare, then: then.map((key) => ({ operation: "put", key, value })), else: otherwise });
+        return store.txn({
+          compare,
+          then: then.map((key) => ({ operation: "put", key, value, previous: true })),
+          else: otherwise,
+        });
       }),
     );
   await write("first");
