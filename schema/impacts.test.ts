@@ -293,14 +293,14 @@ test("a task type's retention is compared with what applied to it before", () =>
   assert.deepEqual(kinds([], type({ max_finished_tasks: 10 })), [deletes]);
   assert.deepEqual(kinds(type({ failed_tasks: "30d" }), type({})), [deletes]);
   assert.deepEqual(kinds(type({}), type({ delete_on_completion: true })), [deletes]);
+  assert.deepEqual(kinds([], [{ name: "a", sqs: { message_retention: "1h" } }]), [deletes]);
   assert.deepEqual(kinds([{ name: "a", sqs: {} }], []), [revokes]);
   assert.deepEqual(kinds([{ name: "a", sqs: {} }], [{ name: "a" }]), [revokes]);
   assert.deepEqual(kinds([{ name: "a", sqs: {} }], [{ name: "a", sqs: { message_retention: "1h" } }]), [deletes]);
   assert.deepEqual(change("tasks.types", type({ failed_tasks: "30d" }), []), [
     {
       kind: deletes,
-      reason:
-        "The retention is reduced for the task type `a`, which deletes its older finished tasks and their results.",
+      reason: "The retention is reduced for `a`, which deletes older finished tasks, or expires older messages.",
     },
   ]);
 });

@@ -1142,7 +1142,7 @@ export interface TasksArgs {
   sweepInterval?: Input<string>;
   /** Time after submission, or after the start time of a delayed task, at which an unfinished task fails, unless it specifies its own deadline. If unset, there is no default deadline. Impact: if lowered, locks out clients whose tasks take longer. Range: 1s to 365d. Apply mode: hot. */
   defaultDeadline?: Input<string>;
-  /** Maximum number of pending and scheduled tasks. A type without a limit in `types` may use 90% of what the others leave. Further submissions get status 429 with Retry-After. Impact: if lowered, locks out submitters while more tasks are queued. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
+  /** Maximum number of pending and scheduled tasks. The last tenth is kept for the types that have few, unless `types` sets a limit. Further submissions get status 429 with Retry-After. Impact: if lowered, locks out submitters while more tasks are queued. Default: 100000. Range: 1 to 10000000. Unit: tasks. Apply mode: hot. */
   maxQueued?: Input<number>;
   /** Maximum number of tasks that one request may claim. Impact: if lowered, locks out workers that claim more tasks at once. Default: 100. Range: 1 to 1000. Unit: tasks. Apply mode: hot. */
   maxClaim?: Input<number>;
@@ -1155,9 +1155,9 @@ export interface TasksArgs {
   priorities?: Input<TasksPrioritiesArgs>;
   retry?: Input<TasksRetryArgs>;
   retention?: Input<TasksRetentionArgs>;
-  /** Task types with settings of their own. Impact: if the retention of a type is reduced, deletes its older finished tasks and their results; if a type loses `sqs`, locks out its clients; if an entry with limits is added, applies them to the existing tasks and clients of that type (a warning). Apply mode: hot. */
+  /** Task types with settings of their own. Impact: if the retention of a type is reduced, deletes older finished tasks, or expires older messages; if a type loses `sqs`, locks out SQS clients; if an entry with limits is added, applies the new limits to existing clients (a warning). Apply mode: hot. */
   types?: Input<Input<TasksTypesItemArgs>[]>;
-  /** Cron schedules. Impact: if an entry is removed, stops its tasks, and forgets a pause (a warning). Apply mode: hot. */
+  /** Cron schedules. Impact: if an entry is removed, ends the slots, and forgets any pause (a warning). Apply mode: hot. */
   schedules?: Input<Input<TasksSchedulesItemArgs>[]>;
   keyValue?: Input<TasksKeyValueArgs>;
 }
@@ -1254,17 +1254,17 @@ export interface TasksTypesRetentionItemArgs {
   deleteOnCompletion?: Input<boolean>;
 }
 
-/** Makes the type an SQS queue. If its name ends in `.fifo`, it is a FIFO queue. */
+/** Makes the type an SQS queue, and a FIFO queue if its name ends in `.fifo`. An unset attribute keeps its value, which is SQS's default for a new queue. */
 export interface TasksTypesSqsItemArgs {
-  /** How long a received message is hidden. Default: "30s". Range: 0s to 12h. Apply mode: hot. */
+  /** How long a received message is hidden. Range: 0s to 12h. Apply mode: hot. */
   visibilityTimeout?: Input<string>;
-  /** How long a message may wait. Impact: if lowered, deletes older messages. Default: "4d". Range: 1m to 14d. Apply mode: hot. */
+  /** How long a message may wait. Range: 1m to 14d. Apply mode: hot. */
   messageRetention?: Input<string>;
-  /** How long a new message is hidden. Default: "0s". Range: 0s to 15m. Apply mode: hot. */
+  /** How long a new message is hidden. Range: 0s to 15m. Apply mode: hot. */
   delay?: Input<string>;
-  /** How long a receive waits by default. Default: "0s". Range: 0s to 20s. Apply mode: hot. */
+  /** How long a receive waits by default. Range: 0s to 20s. Apply mode: hot. */
   receiveWait?: Input<string>;
-  /** Deduplicates a FIFO queue's messages by their bodies. Default: false. Apply mode: hot. */
+  /** Deduplicates a FIFO queue's messages by their bodies. Apply mode: hot. */
   contentBasedDeduplication?: Input<boolean>;
 }
 
@@ -1282,8 +1282,8 @@ export interface TasksSchedulesItemArgs {
   missedSlots?: Input<"latest" | "skip" | "all">;
   /** Whether a slot fires while the previous task is unfinished. Default: "allow". Apply mode: hot. */
   overlap?: Input<"allow" | "skip">;
-  /** The payload of each task. It is not secret. Apply mode: hot. */
-  payload?: Input<Record<string, unknown>>;
+  /** The payload of each task, as JSON in a string. It is not secret. Apply mode: hot. */
+  payload?: Input<string>;
   /** The priority of each task. Range: -1000 to 1000. Apply mode: hot. */
   priority?: Input<number>;
   /** The time limit of an attempt. Range: 1s to 365d. Apply mode: hot. */

@@ -11,8 +11,10 @@ it("a flooding type and its dead letters leave room for the others", async (test
   assertRejected(rejected, 429, "queue-full");
   assert.partialDeepStrictEqual(rejected.body, { task_type: "orders", limit: 90, option: "tasks.max_queued" });
   assert.match(String(rejected.body["detail"]), /type orders .* 90 dead letters/);
-  await submitMany(app, 9, { type: "invoices" });
-  assertRejected(await call(app, "POST", "/api/tasks", { type: "invoices" }), 429, "queue-full");
+  for (const [index, share] of [5, 3, 1].entries()) {
+    await submitMany(app, share, { type: `flood-${index}` });
+    assertRejected(await call(app, "POST", "/api/tasks", { type: `flood-${index}` }), 429, "queue-full");
+  }
   await submitMany(app, 1, { type: "reports" });
 });
 
@@ -46,7 +48,7 @@ it("a type's own size limit counts its unfinished tasks", async (test) => {
 
 it("large tasks take their type's history first, and then leave the rest of the store to the others", async (test) => {
   const { app, tasks } = await openApp(test, {}, { maximumBytes: 16 * 1024 ** 2 });
-  await submitMany(app, 5, { type: "quiet" });
+  await submitMany(app, 5, { type: "quiet", payload: "x".repeat(200_000) });
   await finishAll(app, "quiet");
   const task = { type: "large", payload: "x".repeat(200_000) };
   for (let round = 0; round < 40; round += 1) {
@@ -55,16 +57,23 @@ it("large tasks take their type's history first, and then leave the rest of the 
     await tasks.sweeper.sweep();
   }
   assert.ok(((await readCounts(app, "large"))["completed"] ?? 0) > 30);
-  let response;
-  do {
-    await tasks.sweeper.sweep();
-    response = await call(app, "POST", "/api/tasks", task);
-  } while (response.status === 201);
-  assertRejected(response, 429, "queue-full");
-  assert.match(String(response.body["detail"]), /its share of the store/);
+  for (const type of ["large", "second", "third", "fourth"]) {
+    let response;
+    do {
+      await tasks.sweeper.sweep();
+      response = await call(app, "POST", "/api/tasks", { ...task, type });
+    } while (response.status === 201);
+    assertRejected(response, 429, "queue-full");
+    assert.match(String(response.body["detail"]), /its share of the store/);
+  }
+  await tasks.sweeper.sweep();
   assert.equal((await readCounts(app, "large"))["completed"], 0);
   assert.equal((await readCounts(app, "quiet"))["completed"], 5);
-  await submitMany(app, 1, { ...task, type: "quiet" });
+  for (let round = 0; round < 40; round += 1) {
+    await submitMany(app, 1, { ...task, type: "quiet" });
+    await finishAll(app, "quiet");
+    await tasks.sweeper.sweep();
+  }
 });
 
 it("a type has its own retry policy, and a dead-letter queue for its last attempt", async (test) => {

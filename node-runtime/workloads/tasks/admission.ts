@@ -3,6 +3,7 @@ import type { TaskContext } from "./context.ts";
 import type { QueueState } from "./engine/queue-state.ts";
 import { summarize, type TaskSummary } from "./layout.ts";
 import { taskProblem } from "./problems.ts";
+import { spaceLimits } from "./store-space.ts";
 import type { Task } from "./task.ts";
 import { getShare } from "./types/shares.ts";
 import { isDeclared } from "./types/type-policy.ts";
@@ -43,23 +44,28 @@ function listLimits(
   const { maxQueued } = settings();
   const policy = queue.limits.getPolicy(type);
   const total = queue.counts.pending + queue.counts.scheduled + all.length;
-  const free = maxQueued - total;
   // A node that has just started waits for its counts by type only if a limit may be near.
-  const isNearLimit = (policy.maxQueued ?? policy.maxQueuedBytes) !== undefined || total > getShare(free, total);
-  const usage = queue.isCounted || isNearLimit ? queue.usage : undefined;
-  const { queued, openBytes } = usage?.get(type) ?? noUsage;
+  const isNearLimit = (policy.maxQueued ?? policy.maxQueuedBytes) !== undefined || total > getShare(maxQueued, 0);
+  const { queued, openBytes } = queue.isCounted || isNearLimit ? queue.usage.get(type) : noUsage;
   const tasks = queued + own.length;
   const bytes = openBytes + sumBytes(own);
-  const share = isDeclared(policy, "maxQueued") ? Infinity : getShare(free, tasks);
-  // If other data has filled the store, the store's own error is more helpful.
-  const sharesStore = !isDeclared(policy, "maxQueuedBytes") && openBytes > space.capacityBytes / 100;
-  const storeShare = sharesStore ? getShare(space.getFreeBytes(usage) - sumBytes(all), bytes) : Infinity;
+  const share = isDeclared(policy, "maxQueued") ? Infinity : getShare(maxQueued, total - tasks);
+  const others = space.usedBytes + sumBytes(all) - bytes;
+  const { capacityBytes: capacity } = space;
+  const storeShare = Math.floor(Math.max(spaceLimits.work * capacity - others, spaceLimits.littleWork * capacity));
+  const hasDeclaredSize = isDeclared(policy, "maxQueuedBytes");
+  const sizeOption = `${hasDeclaredSize ? "max_queued_size" : "max_queued_bytes"} of the type`;
   return [
     [total, maxQueued, "the limit of waiting tasks for all types", "tasks.max_queued"],
     [tasks, policy.maxQueued ?? Infinity, "its limit of waiting tasks", "max_queued of the type"],
     [tasks, share, "its share of the waiting tasks", "tasks.max_queued"],
-    [bytes, policy.maxQueuedBytes ?? Infinity, "its limit of queued bytes", "max_queued_size of the type"],
-    [bytes, storeShare, "its share of the store's bytes", "storage.max_size, consensus.quota"],
+    [bytes, policy.maxQueuedBytes ?? Infinity, "its limit of queued bytes", sizeOption],
+    [
+      bytes,
+      hasDeclaredSize || openBytes === 0 ? Infinity : storeShare,
+      "its share of the store's bytes",
+      "storage.max_size, consensus.quota",
+    ],
   ];
 }
 

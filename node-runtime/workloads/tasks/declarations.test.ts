@@ -68,7 +68,7 @@ it("a declared queue works with SQS clients, which can tag it, but not change or
 it("a declared schedule stays paused through a deployment, and one from the API is left alone", async (test) => {
   const { app, deploy, read } = await setUp(test);
   await call(app, "PUT", "/api/schedules/a/own", { cron: "@daily" });
-  const schedule = { type: "a", name: "nightly", cron: "@daily", payload: { dry_run: true } };
+  const schedule = { type: "a", name: "nightly", cron: "@daily", payload: '{"dry_run": true}' };
   await deploy({ schedules: [schedule] });
   const path = "/api/schedules/a/nightly";
   assertRejected(await call(app, "PUT", path, { cron: "@hourly" }), 409, "declared");
@@ -82,4 +82,12 @@ it("a declared schedule stays paused through a deployment, and one from the API 
     ((await read("schedules"))["schedules"] as { name: string }[]).map(({ name }) => name),
     ["own"],
   );
+});
+
+it("an adopted queue keeps the attributes that are not declared", async (test) => {
+  const { app, deploy } = await setUp(test);
+  await callSqs(app, "CreateQueue", { QueueName: "q", Attributes: { MessageRetentionPeriod: "1209600" } });
+  await deploy({ types: [{ name: "q", sqs: { visibility_timeout: "15m" } }] });
+  const { Attributes } = await callSqs(app, "GetQueueAttributes", { QueueUrl: "q", AttributeNames: ["All"] });
+  assert.partialDeepStrictEqual(Attributes, { MessageRetentionPeriod: "1209600", VisibilityTimeout: "900" });
 });

@@ -4,7 +4,7 @@
  */
 import { parseDuration, parseSize } from "@quorumkit/schema";
 import type { DeclaredSchedule, DeclaredType } from "@quorumkit/schema/internal/workloads/tasks/declarations.ts";
-import { toJsonText } from "../../common/json-text.ts";
+import type { JsonText } from "../../common/json-text.ts";
 import type { TaskContext } from "./context.ts";
 import type { QueueState } from "./engine/queue-state.ts";
 import { getScheduleId, type ScheduleSpec, type ScheduleStore } from "./schedules/schedule-store.ts";
@@ -70,7 +70,7 @@ export class Declarations {
   }
 }
 
-/** @param queue has the attributes that cannot be declared */
+/** @param queue has the attributes that are not declared */
 function toPolicy(type: DeclaredType, queue: QueuePolicy): TypePolicy {
   const { rateLimit, retry, retention, sqs } = type;
   const toMilliseconds = (text: string | undefined) => (text === undefined ? undefined : parseDuration(text));
@@ -93,16 +93,16 @@ function toPolicy(type: DeclaredType, queue: QueuePolicy): TypePolicy {
     deadLetterQueue: type.deadLetterQueue,
     queue: sqs && {
       ...queue,
-      lease: parseDuration(sqs.visibilityTimeout),
-      retention: parseDuration(sqs.messageRetention),
-      delay: parseDuration(sqs.delay),
-      wait: parseDuration(sqs.receiveWait),
-      contentBasedDeduplication: sqs.contentBasedDeduplication || undefined,
+      lease: toMilliseconds(sqs.visibilityTimeout) ?? queue.lease,
+      retention: toMilliseconds(sqs.messageRetention) ?? queue.retention,
+      delay: toMilliseconds(sqs.delay) ?? queue.delay,
+      wait: toMilliseconds(sqs.receiveWait) ?? queue.wait,
+      contentBasedDeduplication: (sqs.contentBasedDeduplication ?? queue.contentBasedDeduplication) || undefined,
     },
   };
 }
 
-function toScheduleSpec({ payload, priority, timeout, ...fields }: DeclaredSchedule): ScheduleSpec {
+function toScheduleSpec({ payload = "null", priority, timeout, ...fields }: DeclaredSchedule): ScheduleSpec {
   const task = { priority, timeout_seconds: timeout === undefined ? undefined : parseDuration(timeout) / 1000 };
-  return { ...fields, task, payload: toJsonText(payload ?? null), isDeclared: true };
+  return { ...fields, task, payload: payload.trim() as JsonText, isDeclared: true };
 }

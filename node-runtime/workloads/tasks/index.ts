@@ -9,7 +9,7 @@ import { Engine } from "./engine/engine.ts";
 import { forwardToOwner } from "./engine/forwarding.ts";
 import { Ownership } from "./engine/ownership.ts";
 import { checkTasks, describeActivity } from "./health.ts";
-import { formatVersion, statePrefix, taskPrefix } from "./layout.ts";
+import { formatVersion, statePrefix, summarize, taskPrefix } from "./layout.ts";
 import { LogTrimmer, OperationsLog } from "./operations-log.ts";
 import { MaintenanceMode } from "./maintenance.ts";
 import { registerGauges, TaskMetrics } from "./metrics.ts";
@@ -56,6 +56,7 @@ function createComponents(node: NodeContext) {
     dispatcher.wake(type);
   };
   const counts = new TypeCounts({ ...node, settings });
+  const space = new StoreSpace(store);
   const engine = new Engine({
     ...node,
     counts,
@@ -63,7 +64,10 @@ function createComponents(node: NodeContext) {
     onCommit: (before, transition, at) => {
       metrics.observe(before, transition, at);
       sweeper.scheduleFor(transition.after);
-      if (transition.after.task.finishedAt !== null) retention.observe(transition.after.task);
+      const { task } = transition.after;
+      if (task.finishedAt !== null) retention.observe(task);
+      space.add(before === null ? summarize(task).bytes : task.result.length);
+      if (space.isOutdated) sweeper.wake();
     },
     onFenced: () => {
       metrics.conflict();
@@ -92,7 +96,7 @@ function createComponents(node: NodeContext) {
     maintenance: new MaintenanceMode({ store, engine, now }),
     policies: new TypePolicies({ store, engine, now, bulk, onClaimable }),
     counts,
-    space: new StoreSpace(store),
+    space,
     bulk,
   };
   const trimmer = new LogTrimmer(context);

@@ -1,29 +1,64 @@
-/** The store's free space, as the owner has last measured it. */
+/** How full the store is, from the owner's latest measurement and its changes since then. */
 import type { Store } from "../../store/store.ts";
-import type { Usage } from "./types/usage.ts";
+
+/** Shares of the store's capacity. The gaps leave room for etcd's history, and for results, which are never rejected. */
+export const spaceLimits = {
+  /** Above it, the largest types lose their oldest finished tasks. */
+  history: 0.7,
+  /** Above it, only a type with little unfinished work can submit more. */
+  work: 0.8,
+  littleWork: 0.01,
+  /** Above it, smaller types lose finished tasks too, down to their equal parts of `keptHistory`. */
+  emergency: 0.92,
+  keptHistory: 0.02,
+};
+
+/** Growth after which the store is measured again without delay. */
+const remeasureShare = 0.02;
+
+/** etcd compacts before more than this has been deleted. */
+const maxUncompactedShare = 0.1;
 
 export class StoreSpace {
   readonly #store: Store;
   /** Infinity if it is unknown. */
   capacityBytes = Infinity;
-  #freeBytes = Infinity;
-  /** The size of the tasks when it was first used after the measurement. */
-  #taskBytes: number | undefined;
+  #measuredBytes = 0;
+  #addedBytes = 0;
+  /** etcd counts deleted data until it compacts. */
+  #uncompactedBytes = 0;
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  async measure(): Promise<void> {
-    const { capacityBytes = Infinity, capacityShare = 0 } = await this.#store.status();
-    this.capacityBytes = capacityBytes;
-    this.#freeBytes = capacityBytes * (1 - capacityShare);
-    this.#taskBytes = undefined;
+  get usedBytes(): number {
+    return this.#measuredBytes + this.#addedBytes;
   }
 
-  /** @param usage accounts for the tasks that were added since the measurement */
-  getFreeBytes(usage: Usage | undefined): number {
-    const added = usage === undefined ? 0 : usage.bytes - (this.#taskBytes ??= usage.bytes);
-    return Math.max(0, this.#freeBytes - Math.max(0, added));
+  /** Without what retention has already removed. */
+  get liveBytes(): number {
+    return this.usedBytes - Math.min(this.#uncompactedBytes, maxUncompactedShare * this.capacityBytes);
+  }
+
+  get isOutdated(): boolean {
+    return this.#addedBytes > remeasureShare * this.capacityBytes;
+  }
+
+  async measure(): Promise<void> {
+    const { capacityBytes, capacityShare = 0, engine } = await this.#store.status();
+    const measuredBytes = (capacityBytes ?? 0) * capacityShare;
+    if (engine === "embedded" || measuredBytes < this.#measuredBytes) this.#uncompactedBytes = 0;
+    this.capacityBytes = capacityBytes ?? Infinity;
+    this.#measuredBytes = measuredBytes;
+    this.#addedBytes = 0;
+  }
+
+  add(bytes: number): void {
+    this.#addedBytes += bytes;
+  }
+
+  remove(bytes: number): void {
+    this.#uncompactedBytes += bytes;
   }
 }

@@ -82,7 +82,8 @@ export class Sweeper {
 
   /** Starts a sweep soon. */
   wake(): void {
-    this.#sleepUntil(0);
+    // Repeated calls must not postpone it.
+    if (this.#wakeAt > 0) this.#sleepUntil(0);
   }
 
   /**
@@ -115,12 +116,13 @@ export class Sweeper {
   }
 
   async #tick(): Promise<void> {
-    const { now, settings, counts, log } = this.#deps;
+    const { now, settings, counts, space, log } = this.#deps;
     this.#wakeAt = Number.POSITIVE_INFINITY;
     const startedAt = now();
     let next = startedAt + settings().sweepInterval;
     // Retention removes more at once if it does not run for every delayed task. It needs the counts by type.
-    const withRetention = counts.isComplete && performance.now() - this.#retainedAt >= settings().sweepInterval / 2;
+    const isRetentionDue = space.isOutdated || performance.now() - this.#retainedAt >= settings().sweepInterval / 2;
+    const withRetention = isRetentionDue && counts.isComplete;
     if (withRetention) this.#retainedAt = performance.now();
     try {
       const due = await this.sweep(withRetention);

@@ -1,4 +1,5 @@
 /** Validation rules for the declared task types and schedules. */
+import { parseJson } from "../../kit/json.ts";
 import { checkEach, type Rule, type Violation, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 import { validateCron } from "./cron.ts";
@@ -86,7 +87,7 @@ function checkType(type: DeclaredType, all: readonly DeclaredType[]): Violation[
 }
 
 function checkSchedule(
-  { type, name, cron, timeZone, priority, payload = {} }: DeclaredSchedule,
+  { type, name, cron, timeZone, priority, payload = "null" }: DeclaredSchedule,
   earlier: readonly DeclaredSchedule[],
   { lowest, highest }: SharedConfig["tasks"]["priorities"],
 ): Violation[] {
@@ -107,9 +108,9 @@ function checkSchedule(
       message: "the priority is out of range",
       want: `between ${lowest} and ${highest} (tasks.priorities)`,
     }),
-    ...violationIf(Buffer.byteLength(JSON.stringify(payload)) > maxSchedulePayloadBytes, {
+    ...violationIf(parseJson(payload) === undefined || Buffer.byteLength(payload) > maxSchedulePayloadBytes, {
       path: "payload",
-      message: "the payload is too large",
+      message: "the payload is not JSON, or is too large",
       want: `at most ${maxSchedulePayloadBytes} bytes as JSON`,
     }),
   ];

@@ -4,7 +4,7 @@ import { duration } from "../../kit/duration.ts";
 import { deletes, locksOut, warns } from "../../kit/impact.ts";
 import { option, type OptionDetails, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { assigned, entryAdded, entryRemoved, lowered, sizeLowered, when } from "../../kit/triggers.ts";
+import { assigned, entryAdded, entryRemoved, lowered, sizeLowered } from "../../kit/triggers.ts";
 import { missedSlotPolicies, overlapPolicies } from "./cron.ts";
 import { attemptsLowered, retentionReduced, setsLimits, sqsRemoved } from "./type-impacts.ts";
 
@@ -13,6 +13,7 @@ export const typeNameMessage =
   "must be 1 to 80 letters, digits, dots, colons, hyphens and underscores, and not start with a dot or a colon";
 
 const name = () => z.string().regex(typeNamePattern, typeNameMessage);
+const upTo = (max: string) => duration({ min: "0s", max }).optional();
 const taskCount = (min: number) => z.int().min(min).max(10_000_000).optional();
 
 type Details = Omit<OptionDetails, "description" | "apply">;
@@ -44,7 +45,7 @@ const retry = section(
       "The default and the maximum number of attempts. With `dead_letter_queue`, also the receives of an SQS message, which are 10 by default.",
       { unit: "attempts", example: 10, impact: locksOut(attemptsLowered, "clients that request more attempts") },
     ),
-    delay: hot(duration({ min: "0s", max: "1h" }).optional(), "Delay before the first retry.", {
+    delay: hot(upTo("1h"), "Delay before the first retry.", {
       example: "10s",
       impact: "none",
     }),
@@ -52,7 +53,7 @@ const retry = section(
       example: 3,
       impact: "none",
     }),
-    maxDelay: hot(duration({ min: "0s", max: "24h" }).optional(), "Maximum delay.", { example: "1h", impact: "none" }),
+    maxDelay: hot(upTo("24h"), "Maximum delay.", { example: "1h", impact: "none" }),
   },
 );
 
@@ -89,31 +90,21 @@ const retention = section(
 const sqs = section(
   {
     title: "SQS queue of a type",
-    description: "Makes the type an SQS queue. If its name ends in `.fifo`, it is a FIFO queue.",
+    description:
+      "Makes the type an SQS queue, and a FIFO queue if its name ends in `.fifo`. An unset attribute keeps its value, which is SQS's default for a new queue.",
   },
   {
-    visibilityTimeout: hot(
-      duration({ min: "0s", max: "12h" }).default("30s"),
-      "How long a received message is hidden.",
-      harmless,
-    ),
-    messageRetention: hot(duration({ min: "1m", max: "14d" }).default("4d"), "How long a message may wait.", {
-      impact: deletes(
-        when("lowered", (change) => change.after !== undefined && lowered.describe(change) !== undefined),
-        "older messages",
-      ),
+    visibilityTimeout: hot(upTo("12h"), "How long a received message is hidden.", { example: "2m", impact: "none" }),
+    messageRetention: hot(duration({ min: "1m", max: "14d" }).optional(), "How long a message may wait.", {
+      example: "14d",
+      impact: "list",
     }),
-    delay: hot(duration({ min: "0s", max: "15m" }).default("0s"), "How long a new message is hidden.", harmless),
-    receiveWait: hot(
-      duration({ min: "0s", max: "20s" }).default("0s"),
-      "How long a receive waits by default.",
-      harmless,
-    ),
-    contentBasedDeduplication: hot(
-      z.boolean().default(false),
-      "Deduplicates a FIFO queue's messages by their bodies.",
-      harmless,
-    ),
+    delay: hot(upTo("15m"), "How long a new message is hidden.", { example: "5s", impact: "none" }),
+    receiveWait: hot(upTo("20s"), "How long a receive waits by default.", { example: "20s", impact: "none" }),
+    contentBasedDeduplication: hot(z.boolean().optional(), "Deduplicates a FIFO queue's messages by their bodies.", {
+      example: true,
+      impact: "none",
+    }),
   },
 );
 
@@ -148,9 +139,9 @@ const taskType = section(
 
 export const types = hot(z.array(taskType).max(1_000).optional(), "Task types with settings of their own.", {
   impact: [
-    deletes(retentionReduced, "its older finished tasks and their results"),
-    locksOut(sqsRemoved, "its clients"),
-    warns(entryAdded("added", setsLimits), "applies them to the existing tasks and clients of that type"),
+    deletes(retentionReduced, "older finished tasks, or expires older messages"),
+    locksOut(sqsRemoved, "SQS clients"),
+    warns(entryAdded("added", setsLimits), "applies the new limits to existing clients"),
   ],
   entries: { noun: "task type", field: "name" },
   example: [{ name: "email.send", max_queued: 10_000 }],
@@ -172,8 +163,8 @@ const schedule = section(
       "Whether a slot fires while the previous task is unfinished.",
       harmless,
     ),
-    payload: hot(z.record(z.string(), z.unknown()).optional(), "The payload of each task. It is not secret.", {
-      example: { format: "pdf" },
+    payload: hot(z.string().optional(), "The payload of each task, as JSON in a string. It is not secret.", {
+      example: '{"format": "pdf"}',
       impact: "none",
     }),
     priority: hot(z.int().min(-1000).max(1000).optional(), "The priority of each task.", {
@@ -188,7 +179,7 @@ const schedule = section(
 );
 
 export const schedules = hot(z.array(schedule).max(500).optional(), "Cron schedules.", {
-  impact: warns(entryRemoved(), "stops its tasks, and forgets a pause"),
+  impact: warns(entryRemoved(), "ends the slots, and forgets any pause"),
   entries: {
     noun: "schedule",
     field: "name",

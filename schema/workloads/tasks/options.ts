@@ -150,7 +150,7 @@ export const tasks = section(
     }),
     maxQueued: option(z.int().min(1).max(10_000_000).default(100_000), {
       description:
-        "Maximum number of pending and scheduled tasks. A type without a limit in `types` may use 90% of what the others leave. Further submissions get status 429 with Retry-After.",
+        "Maximum number of pending and scheduled tasks. The last tenth is kept for the types that have few, unless `types` sets a limit. Further submissions get status 429 with Retry-After.",
       unit: "tasks",
       apply: "hot",
       impact: locksOut(lowered, "submitters while more tasks are queued"),

@@ -16,6 +16,12 @@ interface Retention {
   readonly deleteOnCompletion?: boolean;
 }
 
+interface TaskType {
+  readonly name: string;
+  readonly retention: Retention;
+  readonly sqs?: { readonly messageRetention?: string };
+}
+
 export const attemptsLowered = when("lowered", (change) => {
   const [before, after] = getValues(change, "tasks.retry.maxAttempts");
   return Number(change.after ?? after) < Number(change.before ?? before);
@@ -25,16 +31,18 @@ export const attemptsLowered = when("lowered", (change) => {
 export const retentionReduced: Trigger = {
   label: "the retention of a type is reduced",
   describe: (change) => {
-    const lists = [change.before, change.after].map((list) => toList<{ name: string; retention: Retention }>(list));
-    const defaults = getValues(change, "tasks.retention") as Retention[];
+    const [before = [], after = []] = [change.before, change.after].map((list) => toList<TaskType>(list));
+    const [oldDefaults = {}, newDefaults = {}] = getValues(change, "tasks.retention") as Retention[];
     const isReduced = (name: string): boolean => {
-      const [before = [], after = []] = lists.map((list, side) =>
-        measure(list.find((type) => type.name === name)?.retention ?? {}, defaults[side] ?? {}),
-      );
-      return after.some((value, index) => value < (before[index] ?? 0));
+      const [old, now] = [before, after].map((list) => list.find((type) => type.name === name));
+      const previous = measure(old?.retention ?? {}, oldDefaults);
+      // A queue that the API has created may have the longest retention.
+      const [from = "14d", to = "14d"] = [old, now].map((type) => type?.sqs?.messageRetention);
+      const isLower = (value: number, index: number): boolean => value < (previous[index] ?? 0);
+      return parseDuration(to) < parseDuration(from) || measure(now?.retention ?? {}, newDefaults).some(isLower);
     };
-    const names = new Set(lists.flat().map(({ name }) => name));
-    return describeItems("The retention is reduced for the task type", [...names].filter(isReduced));
+    const names = new Set([...before, ...after].map(({ name }) => name));
+    return describeItems("The retention is reduced for", [...names].filter(isReduced));
   },
 };
 
@@ -54,14 +62,14 @@ export const sqsRemoved: Trigger = {
   label: "a type loses `sqs`",
   describe: ({ before, after }) => {
     const [old = [], now = []] = [before, after].map((list) =>
-      toList<{ name: string; sqs?: object }>(list).flatMap(({ name, sqs }) => (sqs ? name : [])),
+      toList<TaskType>(list).flatMap(({ name, sqs }) => (sqs ? name : [])),
     );
-    return describeItems("The SQS queue is removed from the task type", listUncovered(now, old, isSame));
+    return describeItems("The SQS queue is removed from", listUncovered(now, old, isSame));
   },
 };
 
 export const setsLimits = {
   label: "with limits",
   matches: (entry: unknown) =>
-    ["maxQueued", "maxQueuedSize", "retry.maxAttempts", "sqs"].some((path) => valueAt(entry, path.split("."))),
+    ["maxQueued", "maxQueuedSize", "retry.maxAttempts"].some((path) => valueAt(entry, path.split("."))),
 };

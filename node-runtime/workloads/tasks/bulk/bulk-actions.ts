@@ -42,7 +42,8 @@ export function applyOperation(deps: ActionDeps, queue: QueueState, operation: B
   }
   const now = deps.now();
   const transition = {
-    cancel: () => cancel(stored, undefined, now),
+    // With one finish time, they sort by submission, which is the order in which a retry requeues them.
+    cancel: () => cancel(stored, undefined, operation.began),
     retry: () => retry(stored, operation.deadline, now),
     redrive: () => {
       const type = getDestination(queue, operation, stored);
@@ -55,7 +56,10 @@ export function applyOperation(deps: ActionDeps, queue: QueueState, operation: B
     },
   }[action]();
   if (transition === null) return false;
-  if (action === "retry") assertCapacity(deps, queue, [transition.after.task]);
+  // A dead letter already counts towards its source.
+  const { task } = transition.after;
+  if (!isEager(operation) && (action === "retry" || task.type !== stored.task.deadLetter?.source))
+    assertCapacity(deps, queue, [task]);
   queue.write(stored, transition, actor);
   return true;
 }

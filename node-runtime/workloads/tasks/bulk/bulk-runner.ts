@@ -66,7 +66,7 @@ export class BulkRunner {
     const isWhole = positions.length === page.positions.length;
     const next = await engine.runCommand(async (queue) => {
       // A limit could need the counts in the middle of the step.
-      if (read.action === "retry" && !queue.isCounted) throw new NotCountedError();
+      if (!isEager(read) && !queue.isCounted) throw new NotCountedError();
       await Promise.all(positions.map((each) => queue.reads.loadTask(getTaskIdFromKey(each), destination)));
       return () => {
         const current = queue.bulkOperations.get(id);

@@ -109,3 +109,27 @@ it("a retry that waits for its response says that it was stopped", async (test) 
   await tasks.bulk.cancel(id);
   assertRejected(await retrying, 409, "conflict");
 });
+
+it("a retry after a cancellation keeps the order of a key", async (test) => {
+  const { app, clock, tasks, start, finish } = await setUp(test);
+  const ids = await submitMany(app, 150, { type: "a", order_key: "one" });
+  let { time } = clock;
+  Object.defineProperty(clock, "time", { get: () => (time += 1) });
+  await finish(await start({ action: "cancel", type: "a" }));
+  await finish(await start({ action: "retry", type: "a", statuses: ["cancelled"] }));
+  const { tasks: pending } = await tasks.reader.list({ status: "pending", limit: 150, order: "ascending" });
+  assert.deepEqual(
+    pending.map(({ task }) => task.next),
+    [...ids.slice(1), undefined],
+  );
+});
+
+it("a redrive to another type waits for room there", async (test) => {
+  const { app, tasks, start } = await setUp(test);
+  await call(app, "PATCH", "/api/task-types/b", { max_queued: 1 });
+  await submitMany(app, 3, { type: "a" });
+  const id = await start({ action: "redrive", type: "a", destination: "b" });
+  await until("the redrive waits", 10_000, async () => (await tasks.bulk.get(id)).reason);
+  assert.equal((await readCounts(app, "b"))["pending"], 1);
+  await tasks.bulk.cancel(id);
+});

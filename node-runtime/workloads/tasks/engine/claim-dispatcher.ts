@@ -69,7 +69,7 @@ export class ClaimDispatcher {
   claim(request: ClaimRequest): Promise<readonly TaskState[]> {
     // Forwarded requests must leave room for those that no other node can hold.
     const { maxWaiting, maxWait } = this.#deps.settings();
-    const free = maxWaiting / (request.hold === undefined ? 1 : 2) - this.waiting;
+    const limit = maxWaiting / (request.hold === undefined ? 1 : 2);
     const own = this.#waiters.countLike(request);
     return new Promise((resolve, reject) => {
       const onTimeout = () => {
@@ -87,7 +87,7 @@ export class ClaimDispatcher {
         types: request.types,
         claimed: [],
         timedOut: request.wait <= 0 || this.#waitingEnded,
-        overLimit: request.wait > 0 && (free <= 0 || own >= getShare(free, own)),
+        overLimit: request.wait > 0 && own >= getShare(limit, this.waiting - own),
         skipsUntil: performance.now() + maxWait,
         finish: (problem) => {
           clearTimeout(timer);

@@ -4,7 +4,6 @@ import type { FinalStatus } from "../task.ts";
 import { splitExcess } from "../types/shares.ts";
 import { isDeclared, type PolicyField, type TypePolicy } from "../types/type-policy.ts";
 import { getHistoryBytes, type TypeUsage } from "../types/usage.ts";
-import type { Eviction } from "./space-eviction.ts";
 
 /** Statuses that share their limits. Failed tasks have their own, so that successful ones cannot evict them. */
 export const retentionGroups = [
@@ -26,7 +25,8 @@ export interface RetentionInput {
   readonly retention: TaskSettings["retention"];
   readonly usage: ReadonlyMap<string, TypeUsage>;
   readonly getPolicy: (type: string) => TypePolicy;
-  readonly forSpace: Eviction | undefined;
+  /** The bytes that each type must free, because the store is filling up. */
+  readonly forSpace: ReadonlyMap<string, number>;
   readonly now: number;
 }
 
@@ -41,7 +41,7 @@ export function planRemovals(input: RetentionInput, group: RetentionGroup): Map<
   for (const [type, own] of usage) {
     if (count(own) === 0) continue;
     const period = getPolicy(type)[group.period] ?? (isFailed ? retention.failedTasks : retention.finishedTasks);
-    const bytes = Math.max(excessBytes.get(type) ?? 0, forSpace?.type === type ? forSpace.bytes : 0);
+    const bytes = Math.max(excessBytes.get(type) ?? 0, forSpace.get(type) ?? 0);
     // Failed tasks are the last to go.
     const groupBytes = isFailed ? bytes - own.finishedBytes : bytes;
     removals.set(type, { through: now - period, tasks: excessTasks.get(type) ?? 0, bytes: groupBytes });

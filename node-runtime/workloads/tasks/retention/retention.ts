@@ -12,7 +12,7 @@ import type { LogTrimmer } from "../operations-log.ts";
 import type { FinalStatus, Task } from "../task.ts";
 import type { RetentionPause } from "./pause.ts";
 import { planRemovals, type Removal, type RetentionGroup, retentionGroups } from "./retention-plan.ts";
-import { type Eviction, logRecordBytes, operationsLog, SpaceEviction } from "./space-eviction.ts";
+import { operationsLog, planEviction } from "./space-eviction.ts";
 
 const keysPerStep = 512;
 
@@ -20,6 +20,9 @@ const keysPerStep = 512;
 const loadsPerStep = 64;
 
 const minLogRecords = 1_000;
+const logRecordBytes = 150;
+
+const warningIntervalMilliseconds = 600_000;
 
 /** Sorts after every position. */
 const end = "~";
@@ -47,13 +50,12 @@ interface Page {
 
 export class Retention {
   readonly #deps: RetentionDeps;
-  readonly #eviction: SpaceEviction;
+  #warnedAt = -Infinity;
   /** The positions are valid only for the state that they were found with. */
   #known: { readonly queue: WeakRef<QueueState>; readonly positions: readonly Map<string, string>[] } | undefined;
 
   constructor(deps: RetentionDeps) {
     this.#deps = deps;
-    this.#eviction = new SpaceEviction(deps);
   }
 
   /** Must be called for each task that finishes. */
@@ -67,22 +69,30 @@ export class Retention {
   /** @returns whether more can be removed immediately */
   async step(): Promise<boolean> {
     const { store, engine, space, trimmer, settings, retentionPause } = this.#deps;
-    if (await retentionPause.isActive()) return false;
     const [{ sum }] = await Promise.all([readLedgers(store), space.measure()]);
+    if (await retentionPause.isActive()) return false;
     const records = keptRecords(sum.log);
     const { hasMore, logBytes } = await engine.runCommand(async (queue) => {
-      const forSpace = this.#eviction.find(queue.usage, Math.max(0, records - minLogRecords) * logRecordBytes);
+      const forSpace = planEviction(space, queue.usage, Math.max(0, records - minLogRecords) * logRecordBytes);
+      if (forSpace.size > 0) this.#warn([...forSpace.keys()]);
       const plan = (group: RetentionGroup) => this.#plan(queue, group, forSpace);
       const pages = await Promise.all(retentionGroups.map((group) => this.#readPage(queue, group, plan(group))));
       return () => {
         // The round's other commands may have changed the counts.
         const more = pages.map((page) => page !== undefined && this.#remove(queue, page, plan(page.group)));
-        return { hasMore: more.includes(true), logBytes: forSpace?.type === operationsLog ? forSpace.bytes : 0 };
+        return { hasMore: more.includes(true), logBytes: forSpace.get(operationsLog) ?? 0 };
       };
     });
+    space.remove(logBytes);
     const forSpace = logBytes === 0 ? Infinity : records - Math.ceil(logBytes / logRecordBytes);
     const maxRecords = Math.min(settings().retention.maxOperations, forSpace);
     return (records > maxRecords && (await trimmer.trim(maxRecords)) && logBytes === 0) || hasMore;
+  }
+
+  #warn(types: readonly string[]): void {
+    if (performance.now() - this.#warnedAt < warningIntervalMilliseconds) return;
+    this.#warnedAt = performance.now();
+    this.#deps.log.warn({ types }, "the store is filling up, so history is deleted before its retention ends");
   }
 
   #getPositions(queue: QueueState, group: RetentionGroup): Map<string, string> {
@@ -92,7 +102,7 @@ export class Retention {
   }
 
   /** Returns the removals that may find a task. */
-  #plan(queue: QueueState, group: RetentionGroup, forSpace: Eviction | undefined): Map<string, Removal> {
+  #plan(queue: QueueState, group: RetentionGroup, forSpace: Map<string, number>): Map<string, Removal> {
     const { settings, declarations, now } = this.#deps;
     // A new config may lower the default and give a type a longer retention at once.
     if (!declarations.areApplied(queue)) return new Map();
@@ -143,6 +153,7 @@ export class Retention {
       } else if (queue.removeFinished(entry, status, "coordinator")) {
         removal.tasks -= 1;
         removal.bytes -= bytes;
+        this.#deps.space.remove(bytes);
       }
     }
     for (const type of removals.keys())

@@ -1,55 +1,35 @@
-/** Decides which history gives way while the store fills up. */
-import type { TaskContext } from "../context.ts";
+/** Decides which history gives way while the store fills up. Pure. */
+import { spaceLimits, type StoreSpace } from "../store-space.ts";
+import { splitExcess } from "../types/shares.ts";
 import { getHistoryBytes, type Usage } from "../types/usage.ts";
 
 /** Not a valid type. */
 export const operationsLog = "(operations log)";
 
-export const logRecordBytes = 150;
-
-/** A type may take this many times the free space before its history goes. Its new tasks are rejected only later. */
-const historyFactor = 4;
-
-/** The share of the store that stays free even if many types have a little history each. */
-const marginShare = 0.02;
-
-/** etcd frees the space of deleted tasks only when it compacts. Meanwhile, much smaller types keep their history. */
-const settleMilliseconds = 10_000;
-
-/** The bytes that one type must free. */
-export interface Eviction {
-  readonly type: string;
-  readonly bytes: number;
-}
-
-export class SpaceEviction {
-  readonly #deps: Pick<TaskContext, "space" | "log" | "now">;
-  #latest: { readonly type: string; readonly size: number; readonly at: number } | undefined;
-
-  constructor(deps: Pick<TaskContext, "space" | "log" | "now">) {
-    this.#deps = deps;
-  }
-
-  /**
-   * Returns the largest type that has history, and how much of it must go, if any.
-   * @param logBytes of the records that the log can give up
-   */
-  find(usage: Usage, logBytes: number): Eviction | undefined {
-    const { space, log, now } = this.#deps;
-    const free = Math.max(0, space.getFreeBytes(usage) - marginShare * space.capacityBytes);
-    let largest = { type: operationsLog, size: logBytes };
-    for (const [type, own] of usage.byType) {
-      const size = own.openBytes + getHistoryBytes(own);
-      if (size > own.openBytes && size > largest.size) largest = { type, size };
-    }
-    const { type, size } = largest;
-    if (!(size > historyFactor * free)) return undefined;
-    const latest = this.#latest && now() - this.#latest.at < settleMilliseconds ? this.#latest : undefined;
-    if (latest !== undefined && latest.type !== type && size < latest.size / 2) return undefined;
-    if (latest?.type !== type)
-      log.warn({ type }, "the store is filling up, so history is deleted before its retention ends");
-    this.#latest = { type, size: Math.max(size, latest?.type === type ? latest.size : 0), at: now() };
-    // Each deleted byte also becomes free.
-    return { type, bytes: (size - historyFactor * free) / (historyFactor + 1) };
-  }
+/**
+ * Returns the bytes of history that each type must give up.
+ * @param logBytes of the records that the log can give up
+ */
+export function planEviction(
+  { capacityBytes, liveBytes }: Pick<StoreSpace, "capacityBytes" | "liveBytes">,
+  usage: Usage,
+  logBytes: number,
+): Map<string, number> {
+  const excess = liveBytes - spaceLimits.history * capacityBytes;
+  if (!(excess > 0)) return new Map();
+  const holders = [...usage.byType].map(([type, own]) => ({
+    type,
+    history: getHistoryBytes(own),
+    open: own.openBytes,
+  }));
+  holders.push({ type: operationsLog, history: logBytes, open: 0 });
+  const split = (bytes: number, getSpare: (holder: (typeof holders)[number]) => number): Map<string, number> =>
+    splitExcess(new Map(holders.map((holder) => [holder.type, Math.max(0, getSpare(holder))])), Math.ceil(bytes));
+  // Unfinished work and other data cannot go, and must not displace the history of a much smaller type.
+  const otherBytes = liveBytes - usage.bytes - logBytes;
+  const largest = holders.reduce((most, { history, open }) => Math.max(most, history + open), otherBytes);
+  const parts = split(excess, ({ history, open }) => Math.min(history, history + open - largest / 2));
+  if (parts.size > 0) return parts;
+  const kept = (spaceLimits.keptHistory * capacityBytes) / holders.length;
+  return split(liveBytes - spaceLimits.emergency * capacityBytes, ({ history }) => history - kept);
 }

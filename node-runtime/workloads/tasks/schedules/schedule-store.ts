@@ -146,7 +146,7 @@ export class ScheduleStore {
 /** @param ids of all schedules */
 function assertRoom(type: string, ids: readonly string[]): void {
   const own = ids.filter((id) => id.startsWith(`${type}/`)).length;
-  if (ids.length < maxSchedules && own < getShare(maxSchedules - ids.length, own)) return;
+  if (own < getShare(maxSchedules, ids.length - own)) return;
   const detail = `type ${type} has ${own} of the cluster's ${ids.length} schedules, which is its share of the limit of ${maxSchedules}`;
   throw new ApiProblem("conflict", `${detail}; delete some`);
 }

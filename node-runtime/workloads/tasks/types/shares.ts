@@ -1,16 +1,12 @@
 /** How the types share a limit: the one that takes the most gives way first. Pure. */
 
-/** A type may take this many times what stays free, which is 90% of what the others leave. */
-const shareFactor = 9;
-
 /**
- * Returns how much a type may have in all. Something always stays free for a type that has less.
- * @param free what no type uses
- * @param used by this type
+ * Returns how much one type may have. The types fill 90% of a limit freely. Beyond that, a type may have half of what the
+ * others leave, so that room remains even if many of them flood.
  */
-export function getShare(free: number, used: number): number {
+export function getShare(limit: number, others: number): number {
   // The additional unit lets a type use a very small limit entirely.
-  return Math.max(0, Math.floor(((free + used + 1) * shareFactor) / (shareFactor + 1)));
+  return Math.max(Math.floor(0.9 * (limit + 1)) - others, Math.ceil((limit - others) / 2));
 }
 
 /** Returns how much each type gives up, so that the largest ones are level. The sum is at most `excess`. */

@@ -67,11 +67,12 @@ async function readRows({ counts, policies, reader, settings, now }: TaskContext
   const rank = ([type, { pending, running, scheduled }]: [string, TypeUsage]): number =>
     getPolicy(type).declared === undefined ? pending + running + scheduled : Number.MAX_SAFE_INTEGER;
   all.sort((a, b) => rank(b) - rank(a) || (a[0] < b[0] ? -1 : 1));
-  const free = settings().maxQueued - all.reduce((sum, [, { queued }]) => sum + queued, 0);
+  const limit = settings().maxQueued;
+  const total = all.reduce((sum, [, { queued }]) => sum + queued, 0);
   const getQueueRatio = ([type, { queued, openBytes }]: [string, TypeUsage]): number => {
     const policy = getPolicy(type);
     const { maxQueued = Infinity, maxQueuedBytes = Infinity } = policy;
-    const share = isDeclared(policy, "maxQueued") ? free + queued : getShare(free, queued);
+    const share = isDeclared(policy, "maxQueued") ? limit - total + queued : getShare(limit, total - queued);
     return Math.max(queued / Math.max(1, Math.min(share, maxQueued)), openBytes / maxQueuedBytes);
   };
   const toRow = async ([type, members]: [string, typeof all]): Promise<Row> => {

@@ -7,7 +7,7 @@ import type { TaskHistory } from "./history.ts";
 import { checkUnique } from "./invariants.ts";
 import { drainMilliseconds, faultMilliseconds, runScenario, type World, type WrapStore } from "./world.ts";
 
-const maxQueued = 100;
+const maxQueued = 200;
 const maxFinished = 60;
 
 /** With the schedule's task, this fits into what the flood must leave. */
