@@ -47,12 +47,24 @@ export async function prepareTasks(send: Send): Promise<Examples> {
   const examples: Examples = {};
   for (const base of ["/api/tasks", "/api/v1/tasks"]) {
     await submit("pending");
-    const [types, schedules] = ["task-types", "schedules"].map((name) => base.replace(/tasks$/, name));
+    const [types, schedules, bulk] = ["task-types", "schedules", "bulk-operations"].map((name) =>
+      base.replace(/tasks$/, name),
+    );
     const schedule = async (name: string): Promise<Example> => {
       await send("PUT", `/api/schedules/report/${name}`, { cron: "@yearly" });
       return { type: "report", name };
     };
+    const cancellation = { action: "cancel", type: "unused" };
+    const { id: operation } = await send<{ id: string }>("POST", "/api/bulk-operations", cancellation);
+    const completed = await claim();
     Object.assign(examples, {
+      [`POST ${base}/complete`]: { body: { results: [{ id: completed["id"], ...(completed.body as object) }] } },
+      [`POST ${bulk}`]: { body: cancellation },
+      [`GET ${bulk}/{operation}`]: { operation },
+      [`POST ${bulk}/{operation}/cancel`]: { operation },
+      [`POST ${schedules}/{type}/{name}/pause`]: await schedule("paused"),
+      [`POST ${schedules}/{type}/{name}/resume`]: await schedule("resumed"),
+      [`POST ${schedules}/{type}/{name}/run`]: await schedule("run"),
       [`POST ${base}`]: { body: { type: "build", payload: { target: "all" }, labels: { team: "test" } } },
       [`POST ${base}/claim`]: { body: { worker_id: "worker", types: ["pending"] } },
       [`POST ${base}/batch`]: { body: { tasks: [{ type: "build" }] } },
