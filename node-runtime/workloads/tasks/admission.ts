@@ -50,7 +50,7 @@ function listLimits(
   const tasks = queued + own.length;
   const bytes = openBytes + sumBytes(own);
   const share = isDeclared(policy, "maxQueued") ? Infinity : getShare(maxQueued, total - tasks);
-  const others = space.usedBytes + sumBytes(all) - bytes;
+  const others = space.liveBytes + sumBytes(all) - bytes;
   const { capacityBytes: capacity } = space;
   const storeShare = Math.floor(Math.max(spaceLimits.work * capacity - others, spaceLimits.littleWork * capacity));
   const hasDeclaredSize = isDeclared(policy, "maxQueuedBytes");

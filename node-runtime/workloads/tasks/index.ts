@@ -9,7 +9,7 @@ import { Engine } from "./engine/engine.ts";
 import { forwardToOwner } from "./engine/forwarding.ts";
 import { Ownership } from "./engine/ownership.ts";
 import { checkTasks, describeActivity } from "./health.ts";
-import { formatVersion, statePrefix, summarize, taskPrefix } from "./layout.ts";
+import { formatVersion, statePrefix, taskPrefix } from "./layout.ts";
 import { LogTrimmer, OperationsLog } from "./operations-log.ts";
 import { MaintenanceMode } from "./maintenance.ts";
 import { registerGauges, TaskMetrics } from "./metrics.ts";
@@ -64,9 +64,10 @@ function createComponents(node: NodeContext) {
     onCommit: (before, transition, at) => {
       metrics.observe(before, transition, at);
       sweeper.scheduleFor(transition.after);
-      const { task } = transition.after;
-      if (task.finishedAt !== null) retention.observe(task);
-      space.add(before === null ? summarize(task).bytes : task.result.length);
+      if (transition.after.task.finishedAt !== null) retention.observe(transition.after.task);
+    },
+    onResize: (bytes) => {
+      space.resize(bytes);
       if (space.isOutdated) sweeper.wake();
     },
     onFenced: () => {

@@ -16,9 +16,6 @@ export const spaceLimits = {
 /** Growth after which the store is measured again without delay. */
 const remeasureShare = 0.02;
 
-/** etcd compacts before more than this has been deleted. */
-const maxUncompactedShare = 0.1;
-
 export class StoreSpace {
   readonly #store: Store;
   /** Infinity if it is unknown. */
@@ -32,13 +29,8 @@ export class StoreSpace {
     this.#store = store;
   }
 
-  get usedBytes(): number {
-    return this.#measuredBytes + this.#addedBytes;
-  }
-
-  /** Without what retention has already removed. */
   get liveBytes(): number {
-    return this.usedBytes - Math.min(this.#uncompactedBytes, maxUncompactedShare * this.capacityBytes);
+    return this.#measuredBytes + this.#addedBytes - this.#uncompactedBytes;
   }
 
   get isOutdated(): boolean {
@@ -54,11 +46,9 @@ export class StoreSpace {
     this.#addedBytes = 0;
   }
 
-  add(bytes: number): void {
-    this.#addedBytes += bytes;
-  }
-
-  remove(bytes: number): void {
-    this.#uncompactedBytes += bytes;
+  /** @param bytes negative if data is removed */
+  resize(bytes: number): void {
+    if (bytes > 0) this.#addedBytes += bytes;
+    else this.#uncompactedBytes -= bytes;
   }
 }

@@ -35,6 +35,8 @@ export interface QueueDeps {
   /** Called before the commit, if tasks of a type may have become claimable. Without a type, those of any may have. */
   readonly onClaimable: (type?: string) => void;
   readonly onCommit: (before: TaskState | null, transition: Transition, at: number) => void;
+  /** Called before the commit, with the change of a task's size. */
+  readonly onResize: (bytes: number) => void;
 }
 
 /** The node has not counted the tasks of each type yet. The command must not have written anything. */
@@ -207,6 +209,7 @@ export class QueueState {
     this.stage({ operations: keys.map((key) => ({ operation: "delete", key })), record });
     this.#reads.tasks.set(id, null);
     this.#usage?.add(summary, status, -1);
+    this.#deps.onResize(-summary.bytes);
     return true;
   }
 
@@ -267,8 +270,7 @@ export class QueueState {
   #replace(id: string, before: TaskState | null, after: TaskState | null): void {
     const { ready, limits } = this;
     this.#reads.tasks.set(id, after);
-    if (after !== null) this.#usage?.add(summarize(after.task), after.task.status, 1);
-    if (before !== null) this.#usage?.add(summarize(before.task), before.task.status, -1);
+    this.#deps.onResize(this.#count(after, 1) + this.#count(before, -1));
     if (before?.task.status === "pending") ready.delete({ type: before.task.type, order: getClaimOrder(before.task) });
     if (after?.claim) limits.setRunning(id, { type: after.task.type, expiresAt: after.claim.expiresAt });
     else if (before?.claim) {
@@ -278,6 +280,14 @@ export class QueueState {
     if (after?.task.status !== "pending") return;
     ready.add({ type: after.task.type, order: getClaimOrder(after.task) });
     this.#deps.onClaimable(after.task.type);
+  }
+
+  /** @returns the change of the size */
+  #count(state: TaskState | null, sign: 1 | -1): number {
+    if (state === null) return 0;
+    const summary = summarize(state.task);
+    this.#usage?.add(summary, state.task.status, sign);
+    return sign * summary.bytes;
   }
 
   #createRemovalRecord(actor: string, taskId: string, type: string, from: TaskStatus): LogRecord {

@@ -83,7 +83,7 @@ export class Retention {
         return { hasMore: more.includes(true), logBytes: forSpace.get(operationsLog) ?? 0 };
       };
     });
-    space.remove(logBytes);
+    space.resize(-logBytes);
     const forSpace = logBytes === 0 ? Infinity : records - Math.ceil(logBytes / logRecordBytes);
     const maxRecords = Math.min(settings().retention.maxOperations, forSpace);
     return (records > maxRecords && (await trimmer.trim(maxRecords)) && logBytes === 0) || hasMore;
@@ -153,7 +153,6 @@ export class Retention {
       } else if (queue.removeFinished(entry, status, "coordinator")) {
         removal.tasks -= 1;
         removal.bytes -= bytes;
-        this.#deps.space.remove(bytes);
       }
     }
     for (const type of removals.keys())
