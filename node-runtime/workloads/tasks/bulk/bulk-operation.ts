@@ -47,6 +47,8 @@ export interface BulkOperation extends BulkRequest {
   readonly skipped: number;
   /** Why it last skipped a task, waits or has failed. */
   readonly reason?: string | undefined;
+  /** The end of the deletion pause at its latest step, or 0. */
+  readonly pauseEnd?: number;
   readonly endedAt?: number;
 }
 

@@ -56,7 +56,8 @@ export class BulkRunner {
 
   /** @returns false if it waits for room in the queue */
   async #step(read: BulkOperation): Promise<boolean> {
-    const { engine, reader } = this.#deps;
+    const { engine, reader, deletionPause } = this.#deps;
+    const pauseEnd = (await deletionPause.read())?.getTime() ?? 0;
     const { id, types, position, destination } = read;
     const [status] = read.remaining;
     // A task that its group unblocks moves towards the front of the queue, where a descending scan has not been yet.
@@ -71,7 +72,7 @@ export class BulkRunner {
       return () => {
         const current = queue.bulkOperations.get(id);
         if (current === undefined || current.position !== position || current.remaining[0] !== status) return undefined;
-        const visited = this.#visit(queue, current, positions);
+        const visited = stopIfRestored(current, pauseEnd) ?? this.#visit(queue, { ...current, pauseEnd }, positions);
         const isAtPageEnd =
           isWhole && visited.position === (positions.at(-1) ?? position) && visited.state === "running";
         const advanced = isAtPageEnd ? passPage(visited, page) : visited;
@@ -115,6 +116,13 @@ export class BulkRunner {
       for (const { id } of old) queue.stage({ operations: [{ operation: "delete", key: endedBulkPrefix + id }] });
     });
   }
+}
+
+/** A restore starts a new deletion pause. It must not resume the deletion that it may be meant to undo. */
+function stopIfRestored(operation: BulkOperation, pauseEnd: number): BulkOperation | undefined {
+  const isRestored = pauseEnd > (operation.pauseEnd ?? Infinity);
+  if (!isRestored || (operation.action !== "delete" && operation.action !== "cancel")) return undefined;
+  return { ...operation, state: "cancelled", reason: "the cluster was restored, or its deletion pause was extended" };
 }
 
 /** Moves an operation past a page of the index. */

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { it, type TestContext } from "node:test";
 import { until } from "../../../../test/support/until.ts";
+import { getDefaultPauseEnd, writePauseEnd } from "../../../cluster/deletion-pause.ts";
 import { assertRejected, call, finishAll, openApp, readCounts, submitMany } from "../testing/app.ts";
 import { createNode, indexKeys } from "../testing/nodes.ts";
+import { saveBulkOperation } from "./bulk-operation.ts";
 
 const path = "/api/bulk-operations";
 
@@ -132,4 +134,17 @@ it("a redrive to another type waits for room there", async (test) => {
   await until("the redrive waits", 10_000, async () => (await tasks.bulk.get(id)).reason);
   assert.equal((await readCounts(app, "b"))["pending"], 1);
   await tasks.bulk.cancel(id);
+});
+
+it("a deletion does not continue after a restore, but a new one runs during the pause", async (test) => {
+  const { app, store, clock, tasks, start, finish } = await setUp(test);
+  await submitMany(app, 3, { type: "a" });
+  const request = { action: "delete", actor: "test", types: ["a"] } as const;
+  await writePauseEnd(store, getDefaultPauseEnd(clock.time));
+  const { id } = await tasks.engine.run((queue) =>
+    saveBulkOperation(queue, { ...tasks.bulk.begin(queue, request), pauseEnd: 0 }),
+  );
+  assert.partialDeepStrictEqual(await finish(id), { state: "cancelled", changed: 0 });
+  const again = await start({ action: "delete", type: "a", statuses: ["pending"] });
+  assert.partialDeepStrictEqual(await finish(again), { state: "completed", changed: 3 });
 });
