@@ -18,7 +18,10 @@ const taskCount = (min: number) => z.int().min(min).max(10_000_000).optional();
 
 type Details = Omit<OptionDetails, "description" | "apply">;
 
-const harmless: Details = { impact: "none" };
+const harmless = (example?: unknown, unit?: string): Details => ({ impact: "none", example, ...(unit && { unit }) });
+
+/** The impact depends on the whole list, which declares it. */
+const listed = (example?: unknown, unit?: string): Details => ({ ...harmless(example, unit), impact: "list" });
 
 /** The owner of the tasks applies every declaration without a restart. */
 function hot<Schema extends z.ZodType>(schema: Schema, description: string, details: Details) {
@@ -28,12 +31,8 @@ function hot<Schema extends z.ZodType>(schema: Schema, description: string, deta
 const rateLimit = section(
   { title: "Rate limit of a type", description: "How many tasks of the type may be claimed in each period." },
   {
-    limit: hot(z.int().min(1).max(1_000_000_000), "Claims in each period.", {
-      unit: "claims",
-      example: 600,
-      impact: "none",
-    }),
-    period: hot(duration({ min: "100ms", max: "24h" }), "Length of the period.", { example: "1m", impact: "none" }),
+    limit: hot(z.int().min(1).max(1_000_000_000), "Claims in each period.", harmless(600, "claims")),
+    period: hot(duration({ min: "100ms", max: "24h" }), "Length of the period.", harmless("1m")),
   },
 );
 
@@ -45,15 +44,9 @@ const retry = section(
       "The default and the maximum number of attempts. With `dead_letter_queue`, also the receives of an SQS message, which are 10 by default.",
       { unit: "attempts", example: 10, impact: locksOut(attemptsLowered, "clients that request more attempts") },
     ),
-    delay: hot(upTo("1h"), "Delay before the first retry.", {
-      example: "10s",
-      impact: "none",
-    }),
-    backoff: hot(z.number().min(1).max(10).optional(), "Factor by which the delay grows.", {
-      example: 3,
-      impact: "none",
-    }),
-    maxDelay: hot(upTo("24h"), "Maximum delay.", { example: "1h", impact: "none" }),
+    delay: hot(upTo("1h"), "Delay before the first retry.", harmless("10s")),
+    backoff: hot(z.number().min(1).max(10).optional(), "Factor by which the delay grows.", harmless(3)),
+    maxDelay: hot(upTo("24h"), "Maximum delay.", harmless("1h")),
   },
 );
 
@@ -65,25 +58,20 @@ const retention = section(
     description: "A period replaces that of `tasks.retention`. Its counts and its size still limit the total.",
   },
   {
-    finishedTasks: hot(period(), "How long a completed or cancelled task is kept.", { example: "1d", impact: "list" }),
-    failedTasks: hot(period(), "How long a failed task is kept.", { example: "30d", impact: "list" }),
-    maxFinishedTasks: hot(taskCount(0), "Maximum number of completed and cancelled tasks to keep.", {
-      unit: "tasks",
-      example: 10_000,
-      impact: "list",
-    }),
-    maxFailedTasks: hot(taskCount(0), "Maximum number of failed tasks to keep.", {
-      unit: "tasks",
-      example: 10_000,
-      impact: "list",
-    }),
-    maxSize: hot(size({ min: "1Ki" }).optional(), "Maximum size of the finished tasks to keep.", {
-      example: "100Mi",
-      impact: "list",
-    }),
-    deleteOnCompletion: hot(z.boolean().default(false), "Deletes a task and its result as soon as it completes.", {
-      impact: "list",
-    }),
+    finishedTasks: hot(period(), "How long a completed or cancelled task is kept.", listed("1d")),
+    failedTasks: hot(period(), "How long a failed task is kept.", listed("30d")),
+    maxFinishedTasks: hot(
+      taskCount(0),
+      "Maximum number of completed and cancelled tasks to keep.",
+      listed(10_000, "tasks"),
+    ),
+    maxFailedTasks: hot(taskCount(0), "Maximum number of failed tasks to keep.", listed(10_000, "tasks")),
+    maxSize: hot(size({ min: "1Ki" }).optional(), "Maximum size of the finished tasks to keep.", listed("100Mi")),
+    deleteOnCompletion: hot(
+      z.boolean().default(false),
+      "Deletes a task and its result as soon as it completes.",
+      listed(),
+    ),
   },
 );
 
@@ -94,29 +82,31 @@ const sqs = section(
       "Makes the type an SQS queue, and a FIFO queue if its name ends in `.fifo`. An unset attribute keeps its value, which is SQS's default for a new queue.",
   },
   {
-    visibilityTimeout: hot(upTo("12h"), "How long a received message is hidden.", { example: "2m", impact: "none" }),
-    messageRetention: hot(duration({ min: "1m", max: "14d" }).optional(), "How long a message may wait.", {
-      example: "14d",
-      impact: "list",
-    }),
-    delay: hot(upTo("15m"), "How long a new message is hidden.", { example: "5s", impact: "none" }),
-    receiveWait: hot(upTo("20s"), "How long a receive waits by default.", { example: "20s", impact: "none" }),
-    contentBasedDeduplication: hot(z.boolean().optional(), "Deduplicates a FIFO queue's messages by their bodies.", {
-      example: true,
-      impact: "none",
-    }),
+    visibilityTimeout: hot(upTo("12h"), "How long a received message is hidden.", harmless("2m")),
+    messageRetention: hot(
+      duration({ min: "1m", max: "14d" }).optional(),
+      "How long a message may wait.",
+      listed("14d"),
+    ),
+    delay: hot(upTo("15m"), "How long a new message is hidden.", harmless("5s")),
+    receiveWait: hot(upTo("20s"), "How long a receive waits by default.", harmless("20s")),
+    contentBasedDeduplication: hot(
+      z.boolean().optional(),
+      "Deduplicates a FIFO queue's messages by their bodies.",
+      harmless(true),
+    ),
   },
 );
 
 const taskType = section(
   { title: "Task types", description: "The settings of one task type. The API cannot change those that are set here." },
   {
-    name: hot(name(), "The type.", { example: "email.send", impact: "list" }),
-    concurrency: hot(z.int().min(1).max(1_000_000).optional(), "Maximum number of running tasks.", {
-      unit: "tasks",
-      example: 10,
-      impact: "none",
-    }),
+    name: hot(name(), "The type.", listed("email.send")),
+    concurrency: hot(
+      z.int().min(1).max(1_000_000).optional(),
+      "Maximum number of running tasks.",
+      harmless(10, "tasks"),
+    ),
     rateLimit: rateLimit.optional(),
     maxQueued: hot(taskCount(1), "Maximum number of pending and scheduled tasks, including the type's dead letters.", {
       unit: "tasks",
@@ -150,31 +140,27 @@ export const types = hot(z.array(taskType).max(1_000).optional(), "Task types wi
 const schedule = section(
   { title: "Schedules", description: "A cron schedule. The API can pause, resume and run it, but not change it." },
   {
-    type: hot(name(), "The type of its tasks.", { example: "report", impact: "list" }),
-    name: hot(name(), "Unique among the schedules of the type.", { example: "nightly", impact: "list" }),
-    cron: hot(z.string().min(1).max(200), "Five fields, or six with seconds first, or a name such as `@daily`.", {
-      example: "30 6 * * MON-FRI",
-      impact: "none",
-    }),
-    timeZone: hot(z.string().min(1).max(64).default("UTC"), "An IANA name, such as `Europe/Berlin`.", harmless),
-    missedSlots: hot(z.enum(missedSlotPolicies).default("latest"), "Which slots fire after an outage.", harmless),
+    type: hot(name(), "The type of its tasks.", listed("report")),
+    name: hot(name(), "Unique among the schedules of the type.", listed("nightly")),
+    cron: hot(
+      z.string().min(1).max(200),
+      "Five fields, or six with seconds first, or a name such as `@daily`.",
+      harmless("30 6 * * MON-FRI"),
+    ),
+    timeZone: hot(z.string().min(1).max(64).default("UTC"), "An IANA name, such as `Europe/Berlin`.", harmless()),
+    missedSlots: hot(z.enum(missedSlotPolicies).default("latest"), "Which slots fire after an outage.", harmless()),
     overlap: hot(
       z.enum(overlapPolicies).default("allow"),
       "Whether a slot fires while the previous task is unfinished.",
-      harmless,
+      harmless(),
     ),
-    payload: hot(z.string().optional(), "The payload of each task, as JSON in a string. It is not secret.", {
-      example: '{"format": "pdf"}',
-      impact: "none",
-    }),
-    priority: hot(z.int().min(-1000).max(1000).optional(), "The priority of each task.", {
-      example: 7,
-      impact: "none",
-    }),
-    timeout: hot(duration({ min: "1s", max: "365d" }).optional(), "The time limit of an attempt.", {
-      example: "1h",
-      impact: "none",
-    }),
+    payload: hot(
+      z.string().optional(),
+      "The payload of each task, as JSON in a string. It is not secret.",
+      harmless('{"format": "pdf"}'),
+    ),
+    priority: hot(z.int().min(-1000).max(1000).optional(), "The priority of each task.", harmless(7)),
+    timeout: hot(duration({ min: "1s", max: "365d" }).optional(), "The time limit of an attempt.", harmless("1h")),
   },
 );
 
