@@ -98,8 +98,8 @@ export function formatName(name) {
 }
 
 /**
- * Keeps the end of a version 7 UUID's timestamp, and its own end. The tasks of a batch share the former, and the tasks of a
- * schedule share the latter.
+ * Keeps the end of a version 7 UUID's timestamp, and its own end. IDs that are created together share the former, and IDs that
+ * are derived from one name share the latter.
  *
  * @param {string} id
  */
