@@ -59,7 +59,7 @@ export function applyOperation(deps: ActionDeps, queue: QueueState, operation: B
   // A dead letter already counts towards its source.
   const { task } = transition.after;
   if (!isEager(operation) && (action === "retry" || task.type !== stored.task.deadLetter?.source))
-    assertCapacity(deps, queue, [task]);
+    assertCapacity(deps, queue, [task], actor);
   queue.write(stored, transition, actor);
   return true;
 }
@@ -67,7 +67,7 @@ export function applyOperation(deps: ActionDeps, queue: QueueState, operation: B
 /** Applies the running operations that have not reached a task yet, before it is claimed or expires. Returns the task. */
 export function catchUp(deps: ActionDeps, queue: QueueState, id: string): StoredTask | null {
   for (const operation of queue.bulkOperations.values())
-    if (isEager(operation) && applyOperation(deps, queue, operation, id))
+    if (operation.state === "running" && isEager(operation) && applyOperation(deps, queue, operation, id))
       saveBulkOperation(queue, { ...operation, changed: operation.changed + 1 });
   return queue.find(id);
 }

@@ -47,7 +47,7 @@ export interface BulkOperation extends BulkRequest {
   readonly skipped: number;
   /** Why it last skipped a task, waits or has failed. */
   readonly reason?: string | undefined;
-  /** The end of the deletion pause at its latest step, or 0. */
+  /** The end of the deletion pause at its start or latest step, or 0. */
   readonly pauseEnd?: number;
   readonly endedAt?: number;
 }
@@ -58,6 +58,13 @@ export async function readBulkOperations(store: Store, prefix: string): Promise<
   for await (const { entries } of pagesWithPrefix(store, prefix))
     operations.push(...entries.map(({ value }) => JSON.parse(value) as BulkOperation));
   return operations;
+}
+
+/** A restore starts a new deletion pause. It must not resume the deletion that it may be meant to undo. */
+export function stopIfRestored(operation: BulkOperation, pauseEnd: number): BulkOperation {
+  const isRestored = pauseEnd !== 0 && pauseEnd !== operation.pauseEnd;
+  if (!isRestored || (operation.action !== "delete" && operation.action !== "cancel")) return operation;
+  return { ...operation, state: "cancelled", reason: "the cluster was restored, or its deletion pause was extended" };
 }
 
 export function saveBulkOperation(queue: QueueState, operation: BulkOperation): BulkOperation {

@@ -53,7 +53,7 @@ export class BulkOperations {
       .reduce((a, b) => a + b, 0);
     const progress = { remaining, state: "running", candidates: candidates ?? null, changed: 0, skipped: 0 } as const;
     onStart();
-    return saveBulkOperation(queue, { ...request, id: this.#nextId(), began, ...progress });
+    return saveBulkOperation(queue, { ...request, id: this.#nextId(), began, pauseEnd: queue.pauseEnd, ...progress });
   }
 
   /** @throws ApiProblem `not-found` */

@@ -70,9 +70,10 @@ export class BulkRunner {
       if (!isEager(read) && !queue.isCounted) throw new NotCountedError();
       await Promise.all(positions.map((each) => queue.reads.loadTask(getTaskIdFromKey(each), destination)));
       return () => {
+        queue.pauseEnd = pauseEnd;
         const current = queue.bulkOperations.get(id);
         if (current === undefined || current.position !== position || current.remaining[0] !== status) return undefined;
-        const visited = stopIfRestored(current, pauseEnd) ?? this.#visit(queue, { ...current, pauseEnd }, positions);
+        const visited = current.state === "running" ? this.#visit(queue, { ...current, pauseEnd }, positions) : current;
         const isAtPageEnd =
           isWhole && visited.position === (positions.at(-1) ?? position) && visited.state === "running";
         const advanced = isAtPageEnd ? passPage(visited, page) : visited;
@@ -116,13 +117,6 @@ export class BulkRunner {
       for (const { id } of old) queue.stage({ operations: [{ operation: "delete", key: endedBulkPrefix + id }] });
     });
   }
-}
-
-/** A restore starts a new deletion pause. It must not resume the deletion that it may be meant to undo. */
-function stopIfRestored(operation: BulkOperation, pauseEnd: number): BulkOperation | undefined {
-  const isRestored = pauseEnd > (operation.pauseEnd ?? Infinity);
-  if (!isRestored || (operation.action !== "delete" && operation.action !== "cancel")) return undefined;
-  return { ...operation, state: "cancelled", reason: "the cluster was restored, or its deletion pause was extended" };
 }
 
 /** Moves an operation past a page of the index. */

@@ -136,15 +136,25 @@ it("a redrive to another type waits for room there", async (test) => {
   await tasks.bulk.cancel(id);
 });
 
-it("a deletion does not continue after a restore, but a new one runs during the pause", async (test) => {
-  const { app, store, clock, tasks, start, finish } = await setUp(test);
+it("neither a claim nor the runner continues a deletion after a restore, but a new one outlasts its owner", async (test) => {
+  const { app, store, clock, start, stopRunner } = await setUp(test);
+  await stopRunner();
   await submitMany(app, 3, { type: "a" });
-  const request = { action: "delete", actor: "test", types: ["a"] } as const;
+  const request = { action: "delete", actor: "test", types: ["a"], statuses: ["pending"] } as const;
+  const id = await start({ action: "delete", type: "a", statuses: ["pending"] });
   await writePauseEnd(store, getDefaultPauseEnd(clock.time));
-  const { id } = await tasks.engine.run((queue) =>
-    saveBulkOperation(queue, { ...tasks.bulk.begin(queue, request), pauseEnd: 0 }),
-  );
-  assert.partialDeepStrictEqual(await finish(id), { state: "cancelled", changed: 0 });
-  const again = await start({ action: "delete", type: "a", statuses: ["pending"] });
-  assert.partialDeepStrictEqual(await finish(again), { state: "completed", changed: 3 });
+  const startNode = () => {
+    const { tasks } = createNode(store, { now: () => clock.time });
+    test.after(() => tasks.stop());
+    return tasks;
+  };
+  const restored = startNode();
+  assert.equal((await restored.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 })).length, 1);
+  restored.bulkRunner.start();
+  assert.partialDeepStrictEqual(await restored.bulk.wait(id, test.signal), { state: "cancelled", changed: 0 });
+  await restored.bulkRunner.stop();
+  const again = await restored.bulk.start(request);
+  const next = startNode();
+  next.bulkRunner.start();
+  assert.partialDeepStrictEqual(await next.bulk.wait(again.id, test.signal), { state: "completed", changed: 2 });
 });

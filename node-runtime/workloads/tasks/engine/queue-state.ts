@@ -2,8 +2,9 @@
  * The owner's view of the tasks. A write changes it immediately, and is staged for the round's commit. If that fails, the
  * whole view is discarded.
  */
+import type { DeletionPause } from "../../../cluster/deletion-pause.ts";
 import type { Entry, Store } from "../../../store/store.ts";
-import { type BulkOperation, readBulkOperations } from "../bulk/bulk-operation.ts";
+import { type BulkOperation, readBulkOperations, stopIfRestored } from "../bulk/bulk-operation.ts";
 import {
   getClaimOrder,
   getTaskIdFromKey,
@@ -30,6 +31,7 @@ import { assertUnique, relink } from "./task-groups.ts";
 
 export interface QueueDeps {
   readonly store: Store;
+  readonly deletionPause: Pick<DeletionPause, "read">;
   readonly nodeId: string;
   readonly now: () => number;
   /** Called before the commit, if tasks of a type may have become claimable. Without a type, those of any may have. */
@@ -52,8 +54,10 @@ export class QueueState {
   readonly ready: ReadyQueue;
   readonly limits: ClaimLimits;
   readonly counts: Record<TaskStatus, number>;
-  /** The running ones, by ID. */
+  /** The running ones, and those that a restore has stopped until that is stored, by ID. */
   readonly bulkOperations = new Map<string, BulkOperation>();
+  /** The end of the deletion pause as it was last read, or 0. */
+  pauseEnd = 0;
   /** The round's changes, in order. */
   changes: Change[] = [];
   /** Whether the round must verify the fence even if it commits. */
@@ -85,16 +89,18 @@ export class QueueState {
   }
 
   static async load(deps: QueueDeps): Promise<QueueState> {
-    const { store, nodeId } = deps;
+    const { store, nodeId, deletionPause } = deps;
     const fence = await Fence.load(store, nodeId);
-    const [heads, limits, maintenance, running] = await Promise.all([
+    const [heads, limits, maintenance, running, pauseEnd] = await Promise.all([
       readQueueHeads(store),
       ClaimLimits.load(store),
       store.get(maintenanceKey),
       readBulkOperations(store, runningBulkPrefix),
+      deletionPause.read(),
     ]);
     const queue = new QueueState(deps, fence, new ReadyQueue(heads), limits, maintenance);
-    for (const operation of running) queue.bulkOperations.set(operation.id, operation);
+    queue.pauseEnd = pauseEnd?.getTime() ?? 0;
+    for (const operation of running) queue.bulkOperations.set(operation.id, stopIfRestored(operation, queue.pauseEnd));
     return queue;
   }
 
