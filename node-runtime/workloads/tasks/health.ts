@@ -8,8 +8,11 @@ import { decodeClaim } from "./task-codec.ts";
 import { claimBody, formatTime, taskStatuses } from "./task.ts";
 
 /** Returns how long the oldest pending task has waited, or null if there is none. */
-export async function getPendingSeconds({ reader, now }: TaskContext, type?: string): Promise<number | null> {
-  const oldest = await (type === undefined ? reader.oldestPending() : reader.oldestPendingOfType(type));
+export async function getPendingSeconds(
+  { reader, now }: TaskContext,
+  type?: string | ((type: string) => boolean),
+): Promise<number | null> {
+  const oldest = await (typeof type === "string" ? reader.oldestPendingOfType(type) : reader.oldestPending(type));
   return oldest === null ? null : Math.max(0, now() - oldest.task.queuedAt) / 1000;
 }
 
@@ -61,7 +64,7 @@ const maxOperationsShown = 100;
 /** @throws the store's errors, which the caller reports as the store being down */
 export async function checkTasks(deps: TaskComponents): Promise<HealthCheck[]> {
   const [queue, age, claims] = await Promise.all([checkQueue(deps), checkAge(deps), checkClaims(deps)]);
-  return [queue, age, claims, checkSweep(deps), ...deps.retentionPause.health()];
+  return [queue, age, claims, checkSweep(deps), ...deps.retention.health()];
 }
 
 async function checkQueue({ store, settings }: TaskComponents): Promise<HealthCheck> {

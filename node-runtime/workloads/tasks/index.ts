@@ -30,7 +30,6 @@ import { TypeCounts } from "./types/type-counts.ts";
 import { registerTypeGauges } from "./types/type-gauges.ts";
 import { TypePolicies } from "./types/type-policies.ts";
 import { typeRoutes } from "./types/type-routes.ts";
-import { RetentionPause } from "./retention/pause.ts";
 import { Retention } from "./retention/retention.ts";
 import { taskSettings } from "./settings.ts";
 import { StoreSpace } from "./store-space.ts";
@@ -102,10 +101,9 @@ function createComponents(node: NodeContext) {
   };
   const trimmer = new LogTrimmer(context);
   const uptime = new UptimeTracker(context);
-  const retentionPause = new RetentionPause(context);
   const schedules = new ScheduleStore(context);
   const declarations: Declarations = new Declarations({ ...context, schedules });
-  const retention: Retention = new Retention({ ...context, trimmer, retentionPause, declarations });
+  const retention: Retention = new Retention({ ...context, trimmer, declarations });
   const sweeper: Sweeper = new Sweeper({ ...context, uptime, retention, declarations });
   const bulkRunner: BulkRunner = new BulkRunner(context);
   const submitter = new Submitter(context);
@@ -117,7 +115,6 @@ function createComponents(node: NodeContext) {
     ...context,
     trimmer,
     uptime,
-    retentionPause,
     retention,
     sweeper,
     bulkRunner,

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { DeletionPause } from "../../../cluster/deletion-pause.ts";
+import { toJsonText } from "../../../common/json-text.ts";
 import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
 import { keptRecords } from "../ledger.ts";
@@ -43,7 +44,7 @@ test("the limits on finished tasks and on the operations log apply only after th
   await tasks.sweeper.sweep();
   assert.equal((await recount(store)).cancelled, 510);
   assert.equal(await countRecords(), 1020);
-  assert.deepEqual(tasks.retentionPause.health(), []);
+  assert.deepEqual(tasks.retention.health(), []);
 
   await pause.resume();
   await tasks.sweeper.sweep();
@@ -51,21 +52,20 @@ test("the limits on finished tasks and on the operations log apply only after th
   assert.ok((await countRecords()) <= 1000);
 });
 
-test("retention applies while the store is nearly full, and health says so until the pause ends", async (t) => {
+test("only as much history goes as new work needs, and health says so until the pause ends", async (t) => {
   const { store, tasks, pause, addCancelled } = await setUpPaused(t, { max_finished_tasks: 0 });
   const getStatus = async (): Promise<string | undefined> =>
     (await tasks.health()).find(({ name }) => name === "task_retention")?.status;
   await addCancelled();
-  for (let index = 0; ((await store.status()).capacityShare ?? 1) < 0.9; index += 1) {
-    await store.txn({ then: [{ operation: "put", key: `kv/${index}`, value: "v".repeat(200_000) }] });
+  for (let index = 0; index < 60; index += 1) {
+    const payload = toJsonText("v".repeat(200_000));
+    const { state } = await tasks.service.submit({ type: "large", payload }, "test");
+    if (index >= 10) await tasks.service.cancel(state.task.id, undefined, "test");
+    await tasks.sweeper.sweep();
   }
-  await tasks.sweeper.sweep();
-  assert.equal((await recount(store)).cancelled, 0);
-
-  await store.txn({ then: [{ operation: "deleteRange", prefix: "kv/" }] });
-  await addCancelled();
-  await tasks.sweeper.sweep();
-  assert.equal((await recount(store)).cancelled, 1);
+  const counts = await tasks.counts.current();
+  assert.equal(counts.get("build")?.cancelled, 1);
+  assert.ok((await recount(store)).cancelled > 10);
   assert.equal(await getStatus(), "degraded");
 
   await pause.resume();

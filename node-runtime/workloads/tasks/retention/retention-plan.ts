@@ -27,12 +27,14 @@ export interface RetentionInput {
   readonly getPolicy: (type: string) => TypePolicy;
   /** The bytes that each type must free, because the store is filling up. */
   readonly forSpace: ReadonlyMap<string, number>;
+  /** During the deletion pause, only `forSpace` applies. */
+  readonly isPaused: boolean;
   readonly now: number;
 }
 
 /** Returns a removal for each type that has tasks in the group. */
 export function planRemovals(input: RetentionInput, group: RetentionGroup): Map<string, Removal> {
-  const { retention, usage, getPolicy, forSpace, now } = input;
+  const { retention, usage, getPolicy, forSpace, isPaused, now } = input;
   const isFailed = group.count === "maxFailedTasks";
   const count = (each: TypeUsage): number => group.statuses.reduce((sum, status) => sum + each[status], 0);
   const excessTasks = findExcess(input, count, group.count, retention[group.count]);
@@ -41,10 +43,11 @@ export function planRemovals(input: RetentionInput, group: RetentionGroup): Map<
   for (const [type, own] of usage) {
     if (count(own) === 0) continue;
     const period = getPolicy(type)[group.period] ?? (isFailed ? retention.failedTasks : retention.finishedTasks);
-    const bytes = Math.max(excessBytes.get(type) ?? 0, forSpace.get(type) ?? 0);
+    const rule = { through: now - period, tasks: excessTasks.get(type) ?? 0, bytes: excessBytes.get(type) ?? 0 };
+    const removal = isPaused ? { through: -Infinity, tasks: 0, bytes: 0 } : rule;
+    const bytes = Math.max(removal.bytes, forSpace.get(type) ?? 0);
     // Failed tasks are the last to go.
-    const groupBytes = isFailed ? bytes - own.finishedBytes : bytes;
-    removals.set(type, { through: now - period, tasks: excessTasks.get(type) ?? 0, bytes: groupBytes });
+    removals.set(type, { ...removal, bytes: isFailed ? bytes - own.finishedBytes : bytes });
   }
   return removals;
 }

@@ -2,6 +2,7 @@
  * Removes finished tasks and trims the operations log. The indexes are ordered by time, not by type, so the owner remembers
  * for each type the position before which it has no task.
  */
+import type { HealthCheck } from "../../../common/health-check.ts";
 import type { Entry } from "../../../store/store.ts";
 import type { TaskContext } from "../context.ts";
 import type { Declarations } from "../declarations.ts";
@@ -10,8 +11,13 @@ import { duePrefix, getPrefixEnd, getTaskIdFromKey, padTime, parseIndexValue } f
 import { keptRecords, readLedgers } from "../ledger.ts";
 import type { LogTrimmer } from "../operations-log.ts";
 import type { FinalStatus, Task } from "../task.ts";
-import type { RetentionPause } from "./pause.ts";
-import { planRemovals, type Removal, type RetentionGroup, retentionGroups } from "./retention-plan.ts";
+import {
+  planRemovals,
+  type Removal,
+  type RetentionGroup,
+  retentionGroups,
+  type RetentionInput,
+} from "./retention-plan.ts";
 import { operationsLog, planEviction } from "./space-eviction.ts";
 
 const keysPerStep = 512;
@@ -24,12 +30,15 @@ const logRecordBytes = 150;
 
 const warningIntervalMilliseconds = 600_000;
 
+const overrideReason =
+  "the store is filling up, so finished tasks are deleted despite the deletion pause; " +
+  "raise the store's quota, or recover the deleted tasks from a clone";
+
 /** Sorts after every position. */
 const end = "~";
 
 interface RetentionDeps extends TaskContext {
   trimmer: LogTrimmer;
-  retentionPause: RetentionPause;
   declarations: Declarations;
 }
 
@@ -51,6 +60,8 @@ interface Page {
 export class Retention {
   readonly #deps: RetentionDeps;
   #warnedAt = -Infinity;
+  /** Stays set until the pause ends, because eviction soon makes room. */
+  #hasOverriddenPause = false;
   /** The positions are valid only for the state that they were found with. */
   #known: { readonly queue: WeakRef<QueueState>; readonly positions: readonly Map<string, string>[] } | undefined;
 
@@ -66,16 +77,24 @@ export class Retention {
     positions?.set(type, padTime(finishedAt ?? 0));
   }
 
-  /** @returns whether more can be removed immediately */
+  health(): HealthCheck[] {
+    return this.#hasOverriddenPause ? [{ name: "task_retention", status: "degraded", reason: overrideReason }] : [];
+  }
+
+  /**
+   * During the deletion pause, history gives way only to work, which a full store would reject.
+   * @returns whether more can be removed immediately
+   */
   async step(): Promise<boolean> {
-    const { store, engine, space, trimmer, settings, retentionPause } = this.#deps;
+    const { store, engine, space, trimmer, settings, deletionPause } = this.#deps;
     const [{ sum }] = await Promise.all([readLedgers(store), space.measure()]);
-    if (await retentionPause.isActive()) return false;
+    const isPaused = await deletionPause.isActive();
     const records = keptRecords(sum.log);
     const { hasMore, logBytes } = await engine.runCommand(async (queue) => {
       const forSpace = planEviction(space, queue.usage, Math.max(0, records - minLogRecords) * logRecordBytes);
       if (forSpace.size > 0) this.#warn([...forSpace.keys()]);
-      const plan = (group: RetentionGroup) => this.#plan(queue, group, forSpace);
+      this.#hasOverriddenPause = isPaused && (this.#hasOverriddenPause || forSpace.size > 0);
+      const plan = (group: RetentionGroup) => this.#plan(queue, group, { forSpace, isPaused });
       const pages = await Promise.all(retentionGroups.map((group) => this.#readPage(queue, group, plan(group))));
       return () => {
         // The round's other commands may have changed the counts.
@@ -85,7 +104,7 @@ export class Retention {
     });
     space.resize(-logBytes);
     const forSpace = logBytes === 0 ? Infinity : records - Math.ceil(logBytes / logRecordBytes);
-    const maxRecords = Math.min(settings().retention.maxOperations, forSpace);
+    const maxRecords = Math.min(isPaused ? Infinity : settings().retention.maxOperations, forSpace);
     return (records > maxRecords && (await trimmer.trim(maxRecords)) && logBytes === 0) || hasMore;
   }
 
@@ -102,12 +121,16 @@ export class Retention {
   }
 
   /** Returns the removals that may find a task. */
-  #plan(queue: QueueState, group: RetentionGroup, forSpace: Map<string, number>): Map<string, Removal> {
+  #plan(
+    queue: QueueState,
+    group: RetentionGroup,
+    step: Pick<RetentionInput, "forSpace" | "isPaused">,
+  ): Map<string, Removal> {
     const { settings, declarations, now } = this.#deps;
     // A new config may lower the default and give a type a longer retention at once.
     if (!declarations.areApplied(queue)) return new Map();
     const getPolicy = queue.limits.getPolicy.bind(queue.limits);
-    const input = { retention: settings().retention, usage: queue.usage.byType, getPolicy, forSpace, now: now() };
+    const input = { retention: settings().retention, usage: queue.usage.byType, getPolicy, now: now(), ...step };
     const removals = planRemovals(input, group);
     const positions = this.#getPositions(queue, group);
     // A type with a limit of 0 would otherwise scan the whole index for each task.
