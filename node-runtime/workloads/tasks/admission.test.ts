@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { openTestStore } from "../../store/testing/test-store.ts";
+import { createNode } from "./testing/nodes.ts";
 import { assertRejected, call, claimOne, finishAll, openApp, readCounts, submitMany } from "./testing/app.ts";
 
 it("a flooding type and its dead letters leave room for the others", async (test) => {
@@ -100,4 +102,22 @@ it("a type has its own retry policy, and a dead-letter queue for its last attemp
   assert.partialDeepStrictEqual((await call(app, "GET", `/api/tasks/${id}`)).body, dead);
   assert.deepEqual((await call(app, "POST", "/api/tasks/claim", { worker_id: "w" })).body, { tasks: [] });
   assertRejected(await call(app, "PATCH", "/api/task-types/a", { dead_letter_queue: "other" }, "a"), 403, "forbidden");
+});
+
+it("the types of one API key divide one share, however many of them flood", async (test) => {
+  const task_types = Array.from({ length: 30 }, (_, index) => `a${index}`);
+  const api_keys = [{ name: "team-a", key: "sk-0123456789abcdef-team-a", permissions: ["tasks:*"], task_types }];
+  const sections = { security: { auth: { enabled: true }, api_keys } };
+  const { tasks } = createNode(await openTestStore(test), { tasks: { max_queued: 100 }, sections });
+  test.after(() => tasks.stop());
+  const flood = async (type: string, actor: string) => {
+    const results = await Promise.allSettled(Array.from({ length: 100 }, () => tasks.service.submit({ type }, actor)));
+    const rejected = results.filter((result) => result.status === "rejected");
+    return { accepted: 100 - rejected.length, reason: String(rejected[0]?.reason) };
+  };
+  const accepted = [];
+  for (const type of task_types) accepted.push((await flood(type, "team-a")).accepted);
+  assert.deepEqual(accepted.filter(Boolean), [81, 5, 2, 1, 1]);
+  assert.match((await flood("a0", "team-a")).reason, /type a0 .* API key team-a, is 72 \(tasks.max_queued\)/);
+  assert.equal((await flood("b", "team-b")).accepted, 5);
 });

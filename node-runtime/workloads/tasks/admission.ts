@@ -5,9 +5,9 @@ import { summarize, type TaskSummary } from "./layout.ts";
 import { taskProblem } from "./problems.ts";
 import { spaceLimits } from "./store-space.ts";
 import type { Task } from "./task.ts";
-import { getShare } from "./types/shares.ts";
-import { isDeclared } from "./types/type-policy.ts";
-import { noUsage } from "./types/usage.ts";
+import { getQueueShare } from "./types/shares.ts";
+import { isDeclared, type TypePolicy } from "./types/type-policy.ts";
+import { noUsage, type TypeUsage } from "./types/usage.ts";
 
 type AdmissionDeps = Pick<TaskContext, "settings" | "metrics" | "space">;
 
@@ -18,10 +18,11 @@ type Limit = readonly [needed: number, limit: number, description: string, optio
  * @param tasks would become pending or scheduled
  * @throws ApiProblem `queue-full`
  */
-export function assertCapacity(deps: AdmissionDeps, queue: QueueState, tasks: readonly Task[]): void {
-  const all = tasks.map(summarize);
-  for (const [type, own] of Map.groupBy(all, (task) => task.source ?? task.type)) {
-    const exceeded = listLimits(deps, queue, type, { own, all }).find(([needed, limit]) => needed > limit);
+export function assertCapacity(deps: AdmissionDeps, queue: QueueState, tasks: readonly Task[], actor: string): void {
+  const byType = Map.groupBy(tasks.map(summarize), (task) => task.source ?? task.type);
+  const added = { byType, tasks: tasks.length, bytes: sumBytes([...byType.values()].flat()) };
+  for (const type of byType.keys()) {
+    const exceeded = listLimits(deps, queue, type, actor, added).find(([needed, limit]) => needed > limit);
     if (exceeded === undefined) continue;
     const [needed, limit, description, option] = exceeded;
     const { deadLetters } = queue.isCounted ? queue.usage.get(type) : noUsage;
@@ -39,31 +40,38 @@ function listLimits(
   { settings, space }: AdmissionDeps,
   queue: QueueState,
   type: string,
-  { own, all }: Record<"own" | "all", readonly TaskSummary[]>,
+  actor: string,
+  added: { byType: ReadonlyMap<string, readonly TaskSummary[]>; tasks: number; bytes: number },
 ): Limit[] {
   const { maxQueued } = settings();
-  const policy = queue.limits.getPolicy(type);
-  const total = queue.counts.pending + queue.counts.scheduled + all.length;
+  const keyTypes = settings().keyTypes.get(actor);
+  const getPolicy = (name: string): TypePolicy => queue.limits.getPolicy(name);
+  const policy = getPolicy(type);
+  const total = queue.counts.pending + queue.counts.scheduled + added.tasks;
   // A node that has just started waits for its counts by type only if a limit may be near.
-  const isNearLimit = (policy.maxQueued ?? policy.maxQueuedBytes) !== undefined || total > getShare(maxQueued, 0);
-  const { queued, openBytes } = queue.isCounted || isNearLimit ? queue.usage.get(type) : noUsage;
-  const tasks = queued + own.length;
-  const bytes = openBytes + sumBytes(own);
-  const share = isDeclared(policy, "maxQueued") ? Infinity : getShare(maxQueued, total - tasks);
-  const others = space.liveBytes + sumBytes(all) - bytes;
+  const isNearLimit = (policy.maxQueued ?? policy.maxQueuedBytes) !== undefined || total > 0.8 * maxQueued;
+  const getUsage = (name: string): TypeUsage => (queue.isCounted || isNearLimit ? queue.usage.get(name) : noUsage);
+  const get = (name: string): number => getUsage(name).queued + (added.byType.get(name)?.length ?? 0);
+  const tasks = get(type);
+  const share = getQueueShare(maxQueued, type, keyTypes, { total, get, getPolicy });
+  const { openBytes } = getUsage(type);
+  const bytes = openBytes + sumBytes(added.byType.get(type) ?? []);
+  const others = space.liveBytes + added.bytes - bytes;
   const { capacityBytes: capacity } = space;
-  const storeShare = Math.floor(Math.max(spaceLimits.work * capacity - others, spaceLimits.littleWork * capacity));
+  const littleBytes = (spaceLimits.littleWork * capacity) / (keyTypes?.length ?? 1);
+  const storeShare = Math.floor(Math.max(spaceLimits.work * capacity - others, littleBytes));
+  const ofKey = keyTypes === undefined ? "" : `, within that of API key ${actor},`;
   const hasDeclaredSize = isDeclared(policy, "maxQueuedBytes");
   const sizeOption = `${hasDeclaredSize ? "max_queued_size" : "max_queued_bytes"} of the type`;
   return [
     [total, maxQueued, "the limit of waiting tasks for all types", "tasks.max_queued"],
     [tasks, policy.maxQueued ?? Infinity, "its limit of waiting tasks", "max_queued of the type"],
-    [tasks, share, "its share of the waiting tasks", "tasks.max_queued"],
+    [tasks, share, `its share of the waiting tasks${ofKey}`, "tasks.max_queued"],
     [bytes, policy.maxQueuedBytes ?? Infinity, "its limit of queued bytes", sizeOption],
     [
       bytes,
       hasDeclaredSize || openBytes === 0 ? Infinity : storeShare,
-      "its share of the store's bytes",
+      `its share of the store's bytes${ofKey}`,
       "storage.max_size, consensus.quota",
     ],
   ];

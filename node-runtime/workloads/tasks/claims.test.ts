@@ -177,7 +177,7 @@ describe("claims", () => {
 
 it("limit waiters to half of the connections; a further claim takes what is available or is rejected", async (test) => {
   const network = { max_concurrent_connections: 10 };
-  const { tasks } = createNode(await openTestStore(test), { network });
+  const { tasks } = createNode(await openTestStore(test), { sections: { network } });
   const claim = (type: string, wait = 20_000) =>
     tasks.dispatcher.claim({ workerId: "w", types: [type], limit: 1, wait });
   const waiting = Array.from({ length: 5 }, () => claim("rare"));

@@ -31,13 +31,15 @@ export class Duplicates {
       const id = await reads.loadValue(key);
       if (id !== null) this.#earlier.set(id, await read(id));
     };
+    const loadKeys = async ({ submission }: Draft): Promise<void> => {
+      await reads.loadKeys(submission);
+      const unique = getUniqueKey(submission);
+      if (unique !== undefined) await loadHolder(unique);
+    };
     const list = (draft: Draft): Promise<unknown>[] => [
-      ...listNames(draft.submission)
-        .map(idempotencyKey)
-        .concat(getUniqueKey(draft.submission) ?? [])
-        .map(loadHolder),
+      ...listNames(draft.submission).map(idempotencyKey).map(loadHolder),
       ...this.#listDeduplicationKeys(draft).map((key) => reads.loadValue(key)),
-      reads.loadKeys(draft.submission),
+      loadKeys(draft),
     ];
     const keyed = drafts.filter(hasKeys);
     for (let first = 0; first < keyed.length; first += draftsPerStep)

@@ -8,7 +8,7 @@ const maxWaitMilliseconds = 30_000;
 export type TaskSettings = Readonly<ReturnType<typeof taskSettings>>;
 export type RetrySettings = Omit<TaskSettings["retry"], "maxAttempts">;
 
-export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network">) {
+export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network" | "security">) {
   const { tasks } = config;
   const { retry, retention } = tasks;
   const requestTimeout = parseDuration(config.api.requestTimeout);
@@ -23,6 +23,10 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maintenanceRetryAfter: parseDuration(tasks.maintenanceRetryAfter),
     requestTimeout,
     declaredTypes: new Set(tasks.types?.map(({ name }) => name)),
+    /** The types of each API key that is restricted to several, by the key's name. */
+    keyTypes: new Map(
+      config.security.apiKeys.flatMap(({ name, taskTypes }) => (taskTypes.length > 1 ? [[name, taskTypes]] : [])),
+    ),
     maxWait: Math.min(maxWaitMilliseconds, requestTimeout / 2),
     /** Maximum concurrent waiting claims. Each holds a connection, and submitters need connections too. */
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),

@@ -67,10 +67,10 @@ export class Submitter {
   }
 
   /** @throws ApiProblem `queue-full`, `maintenance` */
-  admit(queue: QueueState, transitions: readonly Transition[]): void {
+  admit(queue: QueueState, transitions: readonly Transition[], actor: string): void {
     const { settings, metrics } = this.#deps;
     const tasks = transitions.map(({ after }) => after.task);
-    assertCapacity(this.#deps, queue, tasks);
+    assertCapacity(this.#deps, queue, tasks, actor);
     if (queue.maintenance === null || tasks.length === 0) return;
     metrics.reject("maintenance");
     throw maintenanceProblem("new tasks", queue.maintenance, settings().maintenanceRetryAfter);
@@ -104,7 +104,7 @@ export class Submitter {
       await duplicates.load(drafts, async (id) => reader.find(id).then((earlier) => earlier && trim(earlier)));
       return () => {
         const prepared = new Map(duplicates.selectNew(drafts).map((draft) => [draft, this.prepare(queue, draft)]));
-        this.admit(queue, [...prepared.values()]);
+        this.admit(queue, [...prepared.values()], actor);
         return drafts.map((draft, index): Submitted => {
           const transition = prepared.get(draft);
           if (transition === undefined) return { state: duplicates.getEarlier(draft), created: false };

@@ -113,7 +113,7 @@ export class TaskService {
     const parsedDeadline = deadline === undefined ? undefined : parseDeadline(deadline, now());
     return this.change(id, (state, queue) => {
       const transition = transitions.retry(state, parsedDeadline, now());
-      if (state.task.status !== "scheduled") assertCapacity(this.#deps, queue, [transition.after.task]);
+      if (state.task.status !== "scheduled") assertCapacity(this.#deps, queue, [transition.after.task], actor);
       return [transition, actor];
     });
   }

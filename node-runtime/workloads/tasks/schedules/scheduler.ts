@@ -110,7 +110,7 @@ export class Scheduler {
   }
 
   #submit(queue: QueueState, schedule: Schedule, transition: Transition, actor: string): TaskState {
-    this.#deps.submitter.admit(queue, [transition]);
+    this.#deps.submitter.admit(queue, [transition], actor);
     const operations = [putSchedule({ ...schedule, lastTaskId: transition.after.task.id })];
     return queue.write(null, transition, actor, { operations });
   }
@@ -140,9 +140,10 @@ export class Scheduler {
     const schedule = await this.#load(queue, id);
     if (schedule === null || schedule.paused) return () => undefined;
     const loaded = queue.getValue(schedulePrefix + id);
+    const actor = `schedule ${schedule.name}`;
     // Catching up is expensive, and would be repeated at each check while the queue is full.
     if (!wouldOverlap(queue, schedule))
-      submitter.admit(queue, [submitter.prepare(queue, this.#createDraft(schedule, ""))]);
+      submitter.admit(queue, [submitter.prepare(queue, this.#createDraft(schedule, ""))], actor);
     const step = planStep(schedule, schedule.progress, since, now());
     if (step === undefined) return () => undefined;
     const { slot, dropsSlots, progress } = step;
@@ -158,7 +159,7 @@ export class Scheduler {
         queue.stage({ operations: [putSchedule({ ...advanced, lastSkippedSlot: task.slot })] });
       else {
         const transition = submitter.prepare(queue, this.#createDraft(schedule, formatTime(task.slot) ?? ""), task.id);
-        this.#submit(queue, { ...advanced, lastSlot: task.slot }, transition, `schedule ${schedule.name}`);
+        this.#submit(queue, { ...advanced, lastSlot: task.slot }, transition, actor);
       }
       return dropsSlots ? schedule : undefined;
     };

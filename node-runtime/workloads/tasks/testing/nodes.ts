@@ -20,8 +20,8 @@ export interface TestNode {
 }
 
 /** Creates a node config with the given `tasks` options, named as in config files. */
-function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", network: object = {}): NodeConfig {
-  const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, network });
+function testConfig(tasks: Record<string, unknown> = {}, nodeId = "node-1", sections: object = {}): NodeConfig {
+  const read = readNodeConfig({ system: "coordinator", node: { id: nodeId }, tasks, ...sections });
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
   return read.value;
 }
@@ -32,7 +32,8 @@ export function createNode(
   options: {
     nodeId?: string;
     tasks?: Record<string, unknown>;
-    network?: object;
+    /** Further sections of the config. */
+    sections?: object;
     now?: () => number;
     isPassive?: () => boolean;
     term?: () => number;
@@ -41,7 +42,7 @@ export function createNode(
   } = {},
 ): TestNode {
   const { nodeId = "node-1", tasks = {}, now = Date.now, isPassive = () => false, term = () => 1 } = options;
-  let config = testConfig(tasks, nodeId, options.network);
+  let config = testConfig(tasks, nodeId, options.sections);
   const metrics = new Metrics("coordinator_");
   const log = pino({ level: "silent" });
   const self = { nodeId, isMember: true, isReachable: true, apiUrl: undefined, region: undefined };
@@ -62,7 +63,7 @@ export function createNode(
     permits: () => Promise.resolve(true),
   };
   const reconfigure = (next: Record<string, unknown>): void => {
-    config = testConfig(next, nodeId, options.network);
+    config = testConfig(next, nodeId, options.sections);
   };
   return { tasks: createTasksWorkload(context), metrics, reconfigure };
 }

@@ -1,4 +1,5 @@
 /** How the types share a limit: the one that takes the most gives way first. Pure. */
+import { isDeclared, type TypePolicy } from "./type-policy.ts";
 
 /**
  * Returns how much one type may have. The types fill 90% of a limit freely. Beyond that, a type may have half of what the
@@ -7,6 +8,26 @@
 export function getShare(limit: number, others: number): number {
   // The additional unit lets a type use a very small limit entirely.
   return Math.max(Math.floor(0.9 * (limit + 1)) - others, Math.ceil((limit - others) / 2));
+}
+
+/**
+ * Returns how many tasks a type may queue. An API key with several types gets one share, which those divide in the same way, so
+ * that a team cannot take more by using more types.
+ * @param queued the waiting tasks of all types, and of each
+ */
+export function getQueueShare(
+  limit: number,
+  type: string,
+  keyTypes: readonly string[] | undefined,
+  queued: { total: number; get: (type: string) => number; getPolicy: (type: string) => TypePolicy },
+): number {
+  const isSharing = (name: string): boolean => !isDeclared(queued.getPolicy(name), "maxQueued");
+  const others = queued.total - queued.get(type);
+  if (!isSharing(type)) return limit - others;
+  const siblings = [...new Set(keyTypes)].filter((name) => name !== type && isSharing(name));
+  if (siblings.length === 0) return getShare(limit, others);
+  const sameKey = siblings.reduce((sum, name) => sum + queued.get(name), 0);
+  return Math.max(0, getShare(getShare(limit, others - sameKey), sameKey));
 }
 
 /** Returns how much each type gives up, so that the largest ones are level. The sum is at most `excess`. */

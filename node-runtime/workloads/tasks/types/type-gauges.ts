@@ -2,10 +2,11 @@
 import { taskMetrics } from "@quorumkit/schema";
 import { type Metrics, oncePerScrape } from "../../../metrics/metrics.ts";
 import type { TaskContext } from "../context.ts";
+import { getPendingSeconds } from "../health.ts";
 import { ignoreStoreErrors, maxTypeLabels, otherTypes } from "../metrics.ts";
 import { taskStatuses } from "../task.ts";
-import { getShare } from "./shares.ts";
-import { isDeclared, isHeld, type TypePolicy } from "./type-policy.ts";
+import { getQueueShare } from "./shares.ts";
+import { isHeld, type TypePolicy } from "./type-policy.ts";
 import { getHistoryBytes, sumUsage, type TypeUsage } from "./usage.ts";
 
 /** How long a scrape waits for the counts by type. */
@@ -60,20 +61,23 @@ export function registerTypeGauges(metrics: Metrics, deps: TaskContext): void {
   );
 }
 
-async function readRows({ counts, policies, reader, settings, now }: TaskContext): Promise<Row[]> {
+async function readRows(deps: TaskContext): Promise<Row[]> {
+  const { counts, policies, settings } = deps;
   const stored = await policies.all();
   const getPolicy = (type: string): TypePolicy => stored.get(type) ?? {};
-  const all = [...(await counts.current(undefined, scrapeWaitMilliseconds))];
+  const current = await counts.current(undefined, scrapeWaitMilliseconds);
+  const all = [...current];
   const rank = ([type, { pending, running, scheduled }]: [string, TypeUsage]): number =>
     getPolicy(type).declared === undefined ? pending + running + scheduled : Number.MAX_SAFE_INTEGER;
   all.sort((a, b) => rank(b) - rank(a) || (a[0] < b[0] ? -1 : 1));
-  const limit = settings().maxQueued;
+  const { maxQueued: limit, keyTypes } = settings();
   const total = all.reduce((sum, [, { queued }]) => sum + queued, 0);
+  const waiting = { total, get: (type: string) => current.get(type)?.queued ?? 0, getPolicy };
   const getQueueRatio = ([type, { queued, openBytes }]: [string, TypeUsage]): number => {
-    const policy = getPolicy(type);
-    const { maxQueued = Infinity, maxQueuedBytes = Infinity } = policy;
-    const share = isDeclared(policy, "maxQueued") ? limit - total + queued : getShare(limit, total - queued);
-    return Math.max(queued / Math.max(1, Math.min(share, maxQueued)), openBytes / maxQueuedBytes);
+    const { maxQueued = Infinity, maxQueuedBytes = Infinity } = getPolicy(type);
+    const keys = [undefined, ...[...keyTypes.values()].filter((types) => types.includes(type))];
+    const shares = keys.map((types) => getQueueShare(limit, type, types, waiting));
+    return Math.max(queued / Math.max(1, Math.min(maxQueued, ...shares)), openBytes / maxQueuedBytes);
   };
   const toRow = async ([type, members]: [string, typeof all]): Promise<Row> => {
     const usage = sumUsage(members.map(([, each]) => each));
@@ -81,10 +85,8 @@ async function readRows({ counts, policies, reader, settings, now }: TaskContext
     const heldTasks = held.reduce((sum, [, { pending }]) => sum + pending, 0);
     const queueRatio = members.map(getQueueRatio).reduce((a, b) => Math.max(a, b));
     const names = new Set(members.flatMap(([name]) => (isHeld(getPolicy(name)) ? [] : name)));
-    const readOldest = () =>
-      type === otherTypes ? reader.oldestPending((name) => names.has(name)) : reader.oldestPendingOfType(type);
-    const oldest = usage.pending === 0 ? null : await readOldest();
-    const oldestSeconds = oldest === null ? 0 : Math.max(0, now() - oldest.task.queuedAt) / 1000;
+    const selection = type === otherTypes ? (name: string) => names.has(name) : type;
+    const oldestSeconds = usage.pending === 0 ? 0 : ((await getPendingSeconds(deps, selection)) ?? 0);
     return { type, usage, held: names.size === 0, heldTasks, queueRatio, oldestSeconds };
   };
   const hasLabel = (type: string, index: number): boolean => index < maxTypeLabels || !!getPolicy(type).declared;
