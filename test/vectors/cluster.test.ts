@@ -1,6 +1,7 @@
 /** Members without Weaviate, which keep their documents in etcd. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
@@ -26,6 +27,23 @@ test("every member finds acknowledged writes at once, also after it was down", a
     // The same request each time, which a stale cache would serve.
     assert.equal(((await third.search({ query: "marker" }))[0] as { content?: string }).content, `marker ${round}`);
   }
+
+  // Between these writes, the searches run ahead of the read barrier that they share.
+  let acknowledged = 19;
+  const searchUntilLast = async (): Promise<void> => {
+    for (let expected = 0; expected < 50;) {
+      expected = acknowledged;
+      const { content = "" } = (await third.search({ query: "marker" }))[0] as { content?: string };
+      assert.ok(Number(content.split(" ")[1]) >= expected, `${content} after the write of ${expected}`);
+    }
+  };
+  const writeSlowly = async (): Promise<void> => {
+    for (; acknowledged < 50; acknowledged += 1) {
+      await delay(150);
+      await first.post("documents", { id: "latest", content: `marker ${acknowledged + 1}` });
+    }
+  };
+  await Promise.all([writeSlowly(), ...Array.from({ length: 6 }, searchUntilLast)]);
 
   await running.kill("node-3");
   await until(

@@ -21,13 +21,29 @@ export async function readStoreRevision(store: Pick<Store, "range">): Promise<nu
   return revision;
 }
 
+/** After this many reads of the same revision, the next one will probably be the same too. */
+const minUnchangedReads = 3;
+/** The longer a read of the revision is put off, the more likely it includes a write that the searches did not need. */
+const maxDeferMilliseconds = 10;
+
+/** One read of the store's revision, for all requests that arrive before it is sent. */
+interface SharedRead {
+  readonly revision: Promise<number>;
+  /** Sends it as soon as the previous read has ended. */
+  readonly send: () => void;
+  /** The searches that share it and are still running. */
+  searches: number;
+}
+
 export class ReadBarrier {
   readonly #store: WorkloadContext["localStore"];
   readonly #engine: VectorEngine;
   readonly #settings: () => VectorSettings;
   #acknowledged = 0;
   #running: Promise<unknown> = Promise.resolve();
-  #next: Promise<number> | undefined;
+  #next: SharedRead | undefined;
+  #lastRevision = 0;
+  #unchangedReads = 0;
 
   constructor(store: WorkloadContext["localStore"], engine: VectorEngine, settings: () => VectorSettings) {
     this.#store = store;
@@ -51,18 +67,63 @@ export class ReadBarrier {
     if (allowsStale(level, settings)) return undefined;
     if (settings.isOnlyWriter && this.#acknowledged <= this.#engine.revision) return undefined;
     const signal = createSignal?.();
-    const latest = settings.isOnlyWriter ? Promise.resolve(this.#acknowledged) : this.#readRevision();
-    return raceAbort(latest, signal).then((revision) => this.#engine.reach(revision, signal));
+    if (settings.isOnlyWriter) return this.#engine.reach(this.#acknowledged, signal);
+    const shared = this.#join();
+    shared.send();
+    return raceAbort(shared.revision, signal).then((revision) => this.#engine.reach(revision, signal));
   }
 
-  /** Concurrent callers share a read, but never one that started before they arrived. */
-  #readRevision(): Promise<number> {
+  /**
+   * Like {@link pass} followed by `search`. While the store does not change, the search runs first, so that all searches
+   * that overlap with it share one read of the revision. Its outcome counts only if the index already had that revision
+   * when it began. Otherwise it runs again.
+   */
+  async run<Result>(
+    level: ConsistencyLevel | undefined,
+    createSignal: () => AbortSignal,
+    search: () => Promise<Result>,
+  ): Promise<Result> {
+    if (this.#unchangedReads < minUnchangedReads || allowsStale(level, this.#settings())) {
+      await this.pass(level, createSignal);
+      return search();
+    }
+    const indexed = this.#engine.revision;
+    const shared = this.#join();
+    shared.searches += 1;
+    const outcome = search();
+    await outcome.catch(() => undefined);
+    shared.searches -= 1;
+    if (shared.searches === 0) shared.send();
+    const signal = createSignal();
+    const revision = await raceAbort(shared.revision, signal);
+    if (revision <= indexed) return outcome;
+    await this.#engine.reach(revision, signal);
+    return search();
+  }
+
+  /** A request never shares a read that was sent before it arrived. */
+  #join(): SharedRead {
     if (this.#next !== undefined) return this.#next;
-    const next = this.#running.then(() => {
+    const { promise: due, resolve: send } = Promise.withResolvers<void>();
+    const timer = setTimeout(send, maxDeferMilliseconds);
+    const revision = Promise.all([this.#running, due]).then(() => {
+      clearTimeout(timer);
       this.#next = undefined;
-      return readStoreRevision(this.#store);
+      return this.#readRevision();
     });
-    this.#running = next.catch(() => undefined);
-    return (this.#next = next);
+    this.#running = revision.catch(() => undefined);
+    return (this.#next = { revision, send, searches: 0 });
+  }
+
+  async #readRevision(): Promise<number> {
+    try {
+      const revision = await readStoreRevision(this.#store);
+      this.#unchangedReads = revision === this.#lastRevision ? this.#unchangedReads + 1 : 0;
+      return (this.#lastRevision = revision);
+    } catch (error) {
+      // Without a quorum, searches would run in vain.
+      this.#unchangedReads = 0;
+      throw error;
+    }
   }
 }

@@ -55,45 +55,47 @@ export class Searcher {
     let signal: AbortSignal | undefined;
     const getSignal = (): AbortSignal => (signal ??= AbortSignal.timeout(Math.max(0, deadline - Date.now())));
     try {
-      await barrier.pass(request.consistency, getSignal);
-      return await collections.useIndexed(scope, name, async (indexed) => {
-        const mode = chooseMode(request, indexed?.collection);
-        let results: JsonParts = ["[]"];
-        if (indexed !== undefined) {
-          const { collection, version } = indexed;
-          const cache = this.#getCache(settings);
-          const key = cache === undefined ? "" : `${version} ${view.metadataField} ${identify(scope, body)}`;
-          const cached = cache?.get(key);
-          if (cached === undefined) {
-            let vector = mode === "keyword" ? null : request.vector;
-            if (vector === null && mode !== "keyword") {
-              vector = await embedder.embedQuery(collection, request.text ?? "", getSignal(), deadline);
+      const search = () =>
+        collections.useIndexed(scope, name, async (indexed) => {
+          const mode = chooseMode(request, indexed?.collection);
+          let results: JsonParts = ["[]"];
+          if (indexed !== undefined) {
+            const { collection, version } = indexed;
+            const cache = this.#getCache(settings);
+            const key = cache === undefined ? "" : `${version} ${view.metadataField} ${identify(scope, body)}`;
+            const cached = cache?.get(key);
+            if (cached === undefined) {
+              let vector = mode === "keyword" ? null : request.vector;
+              if (vector === null && mode !== "keyword") {
+                vector = await embedder.embedQuery(collection, request.text ?? "", getSignal(), deadline);
+              }
+              results = await engine.search({
+                uid: collection.uid,
+                vector,
+                text: mode === "vector" ? null : request.text,
+                match: request.match,
+                filter: restrictFilter(scope, request.filter),
+                offset: offset ?? 0,
+                limit,
+                depth: (offset ?? 0) === 0 ? limit : maxResults,
+                ef: request.ef ?? ef,
+                alpha: request.alpha,
+                view,
+                deadline,
+                allowsStale: allowsStale(request.consistency, settings),
+              });
+              cache?.set(key, results);
+            } else {
+              results = cached;
+              metrics.cacheHits.inc();
             }
-            results = await engine.search({
-              uid: collection.uid,
-              vector,
-              text: mode === "vector" ? null : request.text,
-              match: request.match,
-              filter: restrictFilter(scope, request.filter),
-              offset: offset ?? 0,
-              limit,
-              depth: (offset ?? 0) === 0 ? limit : maxResults,
-              ef: request.ef ?? ef,
-              alpha: request.alpha,
-              view,
-              deadline,
-              allowsStale: allowsStale(request.consistency, settings),
-            });
-            cache?.set(key, results);
-          } else {
-            results = cached;
-            metrics.cacheHits.inc();
           }
-        }
-        metrics.searches[mode].inc();
-        metrics.searchDuration.observe((performance.now() - startedAt) / 1000);
-        return { collection: indexed?.collection, mode, results };
-      });
+          return { collection: indexed?.collection, mode, results };
+        });
+      const found = await barrier.run(request.consistency, getSignal, search);
+      metrics.searches[found.mode].inc();
+      metrics.searchDuration.observe((performance.now() - startedAt) / 1000);
+      return found;
     } catch (error) {
       throw signal?.aborted === true ? searchTimedOut() : error;
     }
