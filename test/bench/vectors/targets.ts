@@ -175,13 +175,12 @@ async function ingestDirectly(client: WeaviateClient, { dataset, ef }: Trial): P
   });
 }
 
-/** Measures three members, and then their Weaviate instances directly over gRPC. Each instance has all vectors. */
-export async function measureCluster(trial: Trial): Promise<Reports> {
-  const { dataset, queries, program } = trial;
+/** Starts three members, and writes the dataset. */
+async function loadCluster(trial: Trial, resources: AsyncDisposableStack, weaviate: object) {
+  const { dataset, program } = trial;
   Object.assign(process.env, await ensureNeeds(["etcd", "weaviate"]));
-  await using resources = new AsyncDisposableStack();
-  const scope = toCleanupScope(resources);
-  const cluster = await GrapeCluster.create(scope, 3, { vectors: toOptions(trial) });
+  const vectors = { ...toOptions(trial), weaviate };
+  const cluster = await GrapeCluster.create(toCleanupScope(resources), 3, { vectors });
   const { running } = cluster;
   const ids = running.others();
   for (const id of ids) running.setup(id).command = program;
@@ -190,9 +189,40 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
   const perSecond = await ingest(dataset, (first) =>
     post(`${urls[0]}/api/v1/documents/batch`, toBatch(dataset, first)),
   );
+  return { cluster, ids, urls, perSecond, pids: ids.map((id) => running.process(id).pid ?? 0) };
+}
+
+/** Measures three members without Weaviate. */
+export async function measureReplicas(trial: Trial): Promise<Reports> {
+  await using resources = new AsyncDisposableStack();
+  const { urls, pids, perSecond } = await loadCluster(trial, resources, { enabled: false });
+  // The members save their graphs when they are idle.
+  await delay(13_000);
+  const report = await measureSearches(toNodeSearches(trial, urls), pids, trial);
+  return { "three replicas": { ...report, ingested_per_second: perSecond } };
+}
+
+/** Kills all members, and returns the seconds from their readiness to the first search that succeeds. */
+async function measureRecovery(cluster: GrapeCluster, [search]: readonly Search[]): Promise<number> {
+  const ids = cluster.running.others();
+  await Promise.all(ids.map((id) => cluster.running.kill(id)));
+  await cluster.launch(...ids);
+  const readyAt = performance.now();
+  await until("a search succeeds", 3_600_000, async () => search?.());
+  return (performance.now() - readyAt) / 1000;
+}
+
+/**
+ * Measures three members, and then their Weaviate instances directly over gRPC. Each instance has all vectors.
+ * @param comparesIngestion whether to write the dataset a second time, directly to Weaviate
+ */
+export async function measureCluster(trial: Trial, comparesIngestion = true): Promise<Reports> {
+  const { queries } = trial;
+  await using resources = new AsyncDisposableStack();
+  const options = { enabled: true, offload_after: "1s" };
+  const { cluster, ids, urls, pids, perSecond } = await loadCluster(trial, resources, options);
   // Weaviate flushes its memtables after a minute, and the offloading ends before that.
   await delay(75_000);
-  const pids = ids.map((id) => running.process(id).pid ?? 0);
   const clients = await Promise.all(ids.map((id) => cluster.connectWeaviate(id)));
   for (const client of clients) {
     resources.defer(() => {
@@ -215,15 +245,15 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
       return () => response?.results.map((result) => readVersion(result).id) ?? [];
     };
   });
+  const searches = toNodeSearches(trial, urls);
+  const quorum = await measureSearches(searches, pids, trial);
+  const one = await measureSearches(toNodeSearches(trial, urls, "one"), pids, trial);
+  const alone = await measureSearches(direct, await Promise.all(ids.map((id) => cluster.weaviatePid(id))), trial);
+  const directPerSecond = comparesIngestion ? await ingestDirectly(clients[0] as WeaviateClient, trial) : null;
+  const recoverySeconds = await measureRecovery(cluster, searches);
   return {
-    "three members": {
-      ...(await measureSearches(toNodeSearches(trial, urls), pids, trial)),
-      ingested_per_second: perSecond,
-    },
-    "three members, consistency one": { ...(await measureSearches(toNodeSearches(trial, urls, "one"), pids, trial)) },
-    Weaviate: {
-      ...(await measureSearches(direct, await Promise.all(ids.map((id) => cluster.weaviatePid(id))), trial)),
-      ingested_per_second: await ingestDirectly(clients[0] as WeaviateClient, trial),
-    },
+    "three members": { ...quorum, ingested_per_second: perSecond, crash_to_search_seconds: recoverySeconds },
+    "three members, consistency one": { ...one },
+    Weaviate: { ...alone, ingested_per_second: directPerSecond },
   };
 }

@@ -4,7 +4,15 @@ import { batchSize, type Dataset, embedSentences, generateVectors, getVectors, q
 import type { SearchReport } from "./load.ts";
 import { measureQdrantApi } from "./qdrant.ts";
 import { measureScaleOut } from "./scale-out.ts";
-import { graph, measureChroma, measureCluster, measureNode, type Reports, type Trial } from "./targets.ts";
+import {
+  graph,
+  measureChroma,
+  measureCluster,
+  measureNode,
+  measureReplicas,
+  type Reports,
+  type Trial,
+} from "./targets.ts";
 
 /** Above the required 0.98, because the other servers build slightly different graphs. */
 const targetRecall = 0.99;
@@ -12,13 +20,15 @@ const widths = [16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512];
 
 const node = (trial: Trial): Promise<Reports> => measureNode(trial, "none");
 const binary = (trial: Trial): Promise<Reports> => measureNode(trial, "binary");
-const allTargets = [node, binary, measureChroma, measureCluster];
+const allTargets = [node, binary, measureChroma, measureReplicas, measureCluster];
+const clusterTargets = [measureReplicas, (trial: Trial): Promise<Reports> => measureCluster(trial, false)];
 
 const runs: Record<string, { load: () => Dataset | Promise<Dataset>; targets: typeof allTargets }> = {
   clustered: { load: () => generateVectors(100_000, 200), targets: allTargets },
   sentences: { load: () => embedSentences(20_000), targets: allTargets },
   uniform: { load: () => generateVectors(20_000, 0), targets: [node, binary] },
   small: { load: () => generateVectors(30_000, 200), targets: [node, measureCluster] },
+  cluster: { load: () => generateVectors(100_000, 200), targets: clusterTargets },
   million: { load: () => generateVectors(1_000_000, 2_000), targets: [node] },
 };
 
@@ -108,7 +118,8 @@ export async function measureVectors(names: string[], seconds: number, program: 
 export function describeVectors(reports: readonly DatasetReport[]): string {
   const comparisons = [
     ...["usearch", "Chroma", "Weaviate"].map((peer) => ["one node", peer]),
-    ...["three members", "three members, consistency one"].map((server) => [server, "Weaviate"]),
+    ...["three replicas", "three members", "three members, consistency one"].map((server) => [server, "Weaviate"]),
+    ["three members", "three members, consistency one"],
     ["one of five", "one of three"],
     ...["one node", "three members"].map((server) => [`${server}, Qdrant API`, server]),
   ];
