@@ -63,11 +63,14 @@ export async function createBuildContext(folder: string, parts: string = package
   });
   mkdirSync(join(folder, "engines"));
   const engines: Inventory[] = [];
+  const { findCachedBuild } = await load("provide-tool.mjs");
   for (const tool of engineTools.filter(({ inNodeImage }) => inNodeImage === true)) {
     const file = await ensureEngine(tool);
     copyProgram(file, join(folder, "engines", tool.name));
+    const isBuilt = dirname(file) === (await findCachedBuild(tool));
+    const pinnedVersion = isBuilt ? (tool.builtVersion ?? tool.version) : tool.version;
     // The variable can name any build, and Weaviate cannot print its version.
-    const engineVersion = process.env[tool.variable] ? "unknown" : tool.version;
+    const engineVersion = process.env[tool.variable] ? "unknown" : pinnedVersion;
     engines.push(describeGoProgram(tool.name, file, engineVersion, `${tool.title}, the cluster engine of a workload`));
   }
   writeInventory(join(folder, "node.json"), [...common, ...etcd, ...engines]);

@@ -248,8 +248,10 @@ function buildDirectory(tool, goVersion) {
  * Tells the user how to avoid the wait before it begins.
  * @param {Tool} tool
  */
-function announceBuild({ name, version, install, buildTime = "a few minutes" }) {
-  logWarning(`${name} ${version} must be compiled from source. This takes ${buildTime}, and the result is cached.`);
+function announceBuild({ name, version, builtVersion = version, install, buildTime = "a few minutes" }) {
+  logWarning(
+    `${name} ${builtVersion} must be compiled from source. This takes ${buildTime}, and the result is cached.`,
+  );
   logWarning(`To avoid it, press Ctrl+C, install it yourself and run this again: ${install}`);
 }
 
@@ -264,10 +266,14 @@ async function build(tool, directory) {
       try {
         await withProgress(`building ${part.binary} with Go`, work, `built ${part.binary}`);
       } catch (error) {
-        throw new Problem(`Building ${part.binary} ${tool.version} with Go`, /** @type {Error} */ (error).message, [
-          "if a module could not be fetched: check the network and GOPROXY, then run this again",
-          describeOwnInstall(tool),
-        ]);
+        throw new Problem(
+          `Building ${part.binary} ${tool.builtVersion ?? tool.version} with Go`,
+          /** @type {Error} */ (error).message,
+          [
+            "if a module could not be fetched: check the network and GOPROXY, then run this again",
+            describeOwnInstall(tool),
+          ],
+        );
       }
     }
     for (const name of readdirSync(temporary)) {

@@ -15,6 +15,7 @@ export interface Scripts {
   "problem.mjs": typeof import("./problem.mjs");
   "process.mjs": typeof import("./process.mjs");
   "project.mjs": typeof import("./project.mjs");
+  "provide-tool.mjs": typeof import("./provide-tool.mjs");
   "provide.mjs": typeof import("./provide.mjs");
   "stack.mjs": typeof import("./stack.mjs");
   "terminal.mjs": typeof import("./terminal.mjs");

@@ -9,7 +9,8 @@
  * `unoptimized` packages are compiled without optimization, to save build time
  * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[],
  * release?: import("./releases.mjs").ReleaseResolver, preferConda?: boolean, buildTime?: string,
- * linuxArch?: "x64" | "arm64" }} Tool `linuxArch` selects the tool for a Linux host instead of this one; `release` is omitted
+ * linuxArch?: "x64" | "arm64", builtVersion?: string }} Tool `builtVersion` is set if `builds` are older than `version`;
+ * `linuxArch` selects the tool for a Linux host instead of this one; `release` is omitted
  * if no release has a checksum; `condaPackages` are its packages on conda-forge; `preferConda` tries them
  * before the official release; `buildTime` is announced before a build
  */

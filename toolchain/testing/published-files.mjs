@@ -38,8 +38,8 @@ export const publishedFiles = {
   ],
   weaviate: [
     [
-      github("weaviate/weaviate", "v1.39.0"),
-      `weaviate-v1.39.0-linux-${go}.tar.gz`,
+      github("weaviate/weaviate", "v1.39.16"),
+      `weaviate-v1.39.16-linux-${go}.tar.gz`,
       "*weaviate LICENSE README.md",
       "FILE.sha256",
       "SUM",

@@ -30,7 +30,7 @@ export const weaviate: ClusterEngineSpec = {
   name: "weaviate",
   kind: "vector-store",
   binary: "weaviate",
-  installHint: "Install Weaviate 1.39.0 (https://github.com/weaviate/weaviate/releases)",
+  installHint: "Install Weaviate 1.39.16 (https://github.com/weaviate/weaviate/releases)",
   probe: { path: "/v1/.well-known/live" },
   options: { settings: "vectors.weaviate" },
   settings: (config) => ({

@@ -9,7 +9,8 @@ export const weaviateTool = {
   name: "weaviate",
   title: "Weaviate",
   variable: "QUORUMKIT_WEAVIATE",
-  version: "1.39.0",
+  version: "1.39.16",
+  builtVersion: "1.39.0",
   minimumVersion: "1.39.0",
   inNodeImage: true,
   builds: [{ binary: "weaviate", folder: "weaviate", package: "github.com/weaviate/weaviate/cmd/weaviate-server" }],
@@ -17,5 +18,5 @@ export const weaviateTool = {
   release: linuxRelease((version, arch) =>
     githubRelease("weaviate/weaviate", version, `weaviate-v${version}-linux-${arch}.tar.gz`),
   ),
-  install: "https://github.com/weaviate/weaviate/releases/tag/v1.39.0",
+  install: "https://github.com/weaviate/weaviate/releases/tag/v1.39.16",
 };
