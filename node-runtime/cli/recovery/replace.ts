@@ -56,7 +56,8 @@ export async function replaceCommand(
     ? `This removes ${options.node} from the cluster, moves its data aside (nothing is deleted), and starts it empty. It then copies the state from the other members.`
     : `This removes ${options.node} from the cluster. Its data can only be moved aside on its own host.`;
   await confirm(problem === undefined ? plan : `${problem}\n${plan}`, options, output);
-  await (isLocal ? replaceLocal : replaceRemote)(node, options, output);
+  if (isLocal) await replaceLocal(node, options, output);
+  else await replaceRemote(node, why === "failed" ? "replace" : "corrupted", options, output);
 }
 
 async function replaceLocal(node: LocalNode, options: ReplaceOptions, output: Output): Promise<void> {
@@ -69,10 +70,10 @@ async function replaceLocal(node: LocalNode, options: ReplaceOptions, output: Ou
   printResult(output, { ok: true, changed: true, node_id: options.node, moved_to: movedTo ?? null, state }, text);
 }
 
-async function replaceRemote(node: LocalNode, options: ReplaceOptions, output: Output): Promise<void> {
+async function replaceRemote(node: LocalNode, command: string, options: ReplaceOptions, output: Output): Promise<void> {
   const removed = await removeNode(node, options.node);
   const next = [
-    `on the host of ${options.node}, run quorumkit-node recover corrupted --config node.yaml --node ${options.node} --yes (moves the old data aside and starts it empty)`,
+    `on the host of ${options.node}, run quorumkit-node recover ${command} --config node.yaml --node ${options.node} --yes (moves the old data aside and starts it empty)`,
     `if the host is lost, start a new one with the same node.id and address and an empty storage.data_dir; it joins automatically`,
     "poll GET /admin/cluster/sync-status until in_sync is true, then check GET /api/v1/cluster/integrity",
   ];

@@ -93,7 +93,7 @@ export async function startLocal(
 }
 
 /** @param ended resolves with the reason if the process exits */
-async function waitForStart(
+export async function waitForStart(
   { config, client, report }: LocalNode,
   targetState: "ready" | "waiting",
   ended: Promise<string> | undefined,
@@ -120,9 +120,11 @@ async function waitForStart(
       if (other.kind === "response") Object.assign(counters, parseProgress(other.body));
     }
     print(counters);
-    if (tracker.advance(counters).length > 0) progressedAt = performance.now();
-    if (performance.now() - progressedAt < limit) continue;
     const reasons = [body["reasons"] ?? []].flat().map(String).join("; ");
+    // A new phase is progress too. Words with digits are ignored, because IDs and attempts can change forever.
+    const phase = reasons.replaceAll(/\w*\d\w*/g, "");
+    if (tracker.advance({ ...counters, [phase]: 0 }).length > 0) progressedAt = performance.now();
+    if (performance.now() - progressedAt < limit) continue;
     throw new ActionError(`the node was not ready within ${limit / 1000} s of its last progress: ${reasons}`);
   }
 }
