@@ -12,7 +12,7 @@ import { getMemberName } from "../cluster/membership/members.ts";
 import { computeFaultTolerance } from "../cluster/membership/quorum.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type App, type AppDeps, getCluster } from "./deps.ts";
-import { worstStatus } from "./health-evaluation.ts";
+import { checkLimitation, worstStatus } from "./health-evaluation.ts";
 import { toMemberResponses } from "./shared.ts";
 
 const statusResponse = z.object({
@@ -107,7 +107,7 @@ export function clusterRoutes(app: App, deps: AppDeps): void {
     async () => {
       const cluster = getCluster(deps);
       const { quorum, reports, at } = await cluster.pollMembers();
-      const checks = [cluster.quorumCheck(), redundancyCheck(cluster.nodesWithRedundancy())];
+      const checks = [cluster.quorumCheck(), redundancyCheck(cluster.nodesWithRedundancy()), ...checkLimitation(deps)];
       return {
         status: worstStatus(checks),
         reason: checks.flatMap(({ reason }) => reason ?? []).join("; ") || null,

@@ -83,6 +83,11 @@ async function checkDeletionPause({ store, deletionPause }: HealthSources): Prom
   return withTimeout(deletionPause.health(), checkTimeoutMs).catch(() => []);
 }
 
+export function checkLimitation({ slot, state }: Pick<HealthSources, "slot" | "state">): HealthCheck[] {
+  const reason = state.serving ? slot.workload.limitation?.()?.reason : undefined;
+  return reason === undefined ? [] : [{ name: slot.workload.name, status: "degraded", reason }];
+}
+
 function collectReasons(checks: readonly HealthCheck[]): string[] {
   return checks.flatMap(({ reason }) => reason ?? []);
 }
@@ -147,6 +152,7 @@ export async function evaluateLiveness(
     }
     const { reason: clock } = checkClock(sources);
     if (clock !== undefined) warnings.push(clock);
+    warnings.push(...collectReasons(checkLimitation(sources)));
   } else {
     warnings.push(...state.reasons);
   }

@@ -31,6 +31,14 @@ const repairResponse = z.object({
     })
     .optional()
     .describe("The latest repair of this node's search index, if it has one"),
+  automatic_repair: z
+    .object({
+      detail: z.string(),
+      checked: z.int().describe("Number of documents that the leader has checked"),
+      total: z.int().nullable().describe("Estimated number of documents. Null while the repair is not running"),
+    })
+    .optional()
+    .describe("The repair of the cluster's search index after a crash, until it has completed"),
 });
 
 const recoveryResponse = z.object({
@@ -128,7 +136,11 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         response: { 200: repairResponse, ...problemResponses(401, 403, 503) },
       },
     },
-    () => ({ ...repairBody(getCluster(deps).integrity.last), index }),
+    () => {
+      const limitation = deps.slot.workload.limitation?.();
+      const automatic = limitation?.repair && { detail: limitation.reason, ...limitation.repair };
+      return { ...repairBody(getCluster(deps).integrity.last), index, automatic_repair: automatic };
+    },
   );
   app.post(
     "/admin/cluster/force-recovery",

@@ -170,6 +170,22 @@ export interface ShardLayout {
   pendingMoves: number;
 }
 
+export interface RepairProgress {
+  readonly checked: number;
+  /** An estimate. Null while the repair is not running. */
+  readonly total: number | null;
+}
+
+/** Why a ready node can refuse valid requests, or respond with incomplete results. */
+export interface Limitation {
+  /** Shown without authentication. */
+  readonly reason: string;
+  /** Whether requests can fail. */
+  readonly isOutage: boolean;
+  /** The automatic repair that ends it. */
+  readonly repair?: RepairProgress;
+}
+
 export interface Workload {
   /** `tasks`, `inference`, `vectors` or `artifacts`. */
   readonly name: string;
@@ -209,6 +225,8 @@ export interface Workload {
    * background checks.
    */
   redundancy?(): Redundancy;
+  /** Degrades the status of every health route. */
+  limitation?(): Limitation | undefined;
   /** The latest version of its shared data that this node supports. A migration waits until all nodes report it. */
   formatVersion?(): number | undefined;
   /** Returns the current activity with snake_case keys, for the status page and `/api/health/operations`. */

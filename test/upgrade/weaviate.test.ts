@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededVector, VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { toChunks } from "../../node-runtime/workloads/vectors/chunks.ts";
-import { readMinorVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
+import { readExecutableVersion, supportedMinor } from "../../node-runtime/workloads/vectors/weaviate/version.ts";
 import { timed, until } from "../support/until.ts";
 import { listAll, seedsOf } from "../vectors/grape-cluster.ts";
 import { apiKey } from "../procedures/cluster.ts";
@@ -53,7 +53,8 @@ test("pulumi up upgrades Weaviate under load, and every document is intact and f
   const stack = await environment.createStack(cleanup, { system: "grape", vectors }, 3);
   const listVersions = async () => {
     const processes = (await Promise.all(stack.members.map(listProcesses))).flatMap(([, ...engines]) => engines);
-    return (await Promise.all(processes.map(({ pid }) => readMinorVersion(`/proc/${pid}/exe`)))).filter(Boolean);
+    const versions = await Promise.all(processes.map(({ pid }) => readExecutableVersion(`/proc/${pid}/exe`)));
+    return versions.flatMap((version) => version?.minor ?? []);
   };
   const stop = new AbortController();
   try {

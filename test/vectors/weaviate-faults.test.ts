@@ -67,8 +67,46 @@ test("a vector that a crash has left without links in the graph is repaired auto
   const search = () => client.searchIds({ vector: documentOf(299).vector, top_k: 1 });
   assert.deepEqual(await until("the first search succeeds", 180_000, search), ["d299"]);
   const { checked, repaired } = await node.logged("repaired Weaviate's indexes after a crash");
-  assert.deepEqual([checked, repaired], [301, 2]);
+  // The spot check has repaired both vectors.
+  assert.deepEqual([checked, repaired], [301, 0]);
   await assertFound(client, seedsOf(0, 301));
+});
+
+test("after a crash of all members, searches resume before the repair ends, and health shows it", async (t) => {
+  const cluster = await GrapeCluster.start(t, 3);
+  const { running } = cluster;
+  const client = cluster.client("node-1");
+  for (const first of [0, 2_000, 4_000]) await client.post("documents/batch", batchOf(first, 2_000));
+  await cluster.untilOffloaded("node-1");
+  await client.post("documents/batch", batchOf(6_000, 100));
+  await client.post("documents/delete", { ids: ["d0"] });
+  await Promise.all(ids.map((id) => running.kill(id)));
+  await cluster.launch(...ids);
+
+  const expectDegraded = async (): Promise<void> => {
+    for (const path of ["/health", "/api/v1/health/detailed", "/api/v1/cluster/health"]) {
+      const health = await running.expectOk("node-2", path);
+      assert.equal(health["status"], "degraded", path);
+      assert.match(JSON.stringify(health), /Weaviate has crashed on node-\d/, path);
+    }
+  };
+  await expectDegraded();
+  const search = (seed: number) => client.searchIds({ vector: documentOf(seed).vector, top_k: 1 });
+  assert.deepEqual(await until("the first search succeeds", 180_000, () => search(6_099)), ["d6099"]);
+  await expectDegraded();
+  await until("the repair reports its progress", 180_000, async () => {
+    const status = await running.expectOk("node-2", "/admin/cluster/repair-status");
+    return /has checked \d+ of \d+ documents/.test(JSON.stringify(status["automatic_repair"])) || undefined;
+  });
+  await assertFound(client, seedsOf(5_900, 200));
+  assert.notDeepEqual(await search(0), ["d0"]);
+  assert.equal((await client.post("documents/count", { filter: { seed: { $gte: 0 } } }))["count"], 6_099);
+
+  await cluster.untilRepaired("node-2", 6_100);
+  const { activity } = await running.expectOk("node-2", "/api/v1/health/detailed");
+  assert.match(JSON.stringify(activity), /"engine_version":"1\.39\.\d+"/);
+  assert.equal((await running.expectOk("node-2", "/health"))["status"], "healthy");
+  assert.equal((await running.expectOk("node-2", "/admin/cluster/repair-status"))["automatic_repair"], undefined);
 });
 
 test("the only vector of a graph is still found after Weaviate has compacted its log", async (t) => {

@@ -33,7 +33,8 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
       expression: `min by (cluster, instance) (${node(indexUp)}) == 0`,
       for: "5m",
       summary: "The search index of {{ $labels.instance }} is down",
-      description: "The index of {{ $labels.instance }} does not follow the store, so searches on that node fail.",
+      description:
+        "The index of {{ $labels.instance }} does not follow the store or cannot serve a collection, so searches on that node fail.",
     },
     "VectorReplicasDegraded/warning": {
       expression: `max by (cluster) (${node(replicasDegraded)}) == 1`,

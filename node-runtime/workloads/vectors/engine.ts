@@ -13,8 +13,10 @@ export interface IndexedCollection {
 }
 
 /** Revisions are those of the local store. Reads throw ApiProblem `index-unavailable` if the engine cannot serve them. */
-export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "drain" | "redundancy"> {
+export interface VectorEngine extends Pick<Workload, "shards" | "offload" | "drain" | "redundancy" | "limitation"> {
   readonly name: "usearch" | "weaviate";
+  /** Of an engine that is installed separately. */
+  readonly version?: string | undefined;
   readonly formatVersion?: number;
   /** The revision up to which this node has followed the store. */
   readonly revision: number;

@@ -86,6 +86,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     emulation: { banner: versionInfo },
     health: () => Promise.resolve(monitor.health()),
     redundancy: () => engine.redundancy?.() ?? { missingCopies: 0, acceptsWrites: true },
+    limitation: () => monitor.limitation(),
     formatVersion: () => engine.formatVersion,
     activity: () => Promise.resolve(monitor.activity()),
     shards: () => monitor.shards(),

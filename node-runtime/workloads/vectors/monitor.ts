@@ -2,7 +2,7 @@
 import { workloadMetrics } from "@quorumkit/schema";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { Loop } from "../../common/loop.ts";
-import type { ShardLayout, WorkloadContext } from "../workload.ts";
+import type { Limitation, ShardLayout, WorkloadContext } from "../workload.ts";
 import type { VectorContext } from "./context.ts";
 import type { Shortage } from "./capacity.ts";
 import type { CollectionStats } from "./local-index/protocol.ts";
@@ -78,11 +78,19 @@ export class Monitor {
     ];
   }
 
+  /** The engine's failure may name a path, which only the detailed health shows. */
+  limitation(): Limitation | undefined {
+    const { engine } = this.#deps;
+    if (engine.failure === null) return engine.limitation?.();
+    return { reason: "the search index is unavailable or does not follow the store", isOutage: true };
+  }
+
   activity(): Record<string, unknown> {
     const { maxDocuments, index, embedding } = this.#deps.settings();
     const largest = this.#collections.toSorted((left, right) => right.documents - left.documents);
     return {
       engine: this.#deps.engine.name,
+      engine_version: this.#deps.engine.version ?? null,
       documents: this.#sum("documents"),
       vectors: this.#sum("vectors"),
       max_documents: maxDocuments,
@@ -116,7 +124,7 @@ export class Monitor {
     const definitions = workloadMetrics.vectors;
     for (const [definition, read] of [
       [definitions.documentLimit, () => settings().maxDocuments],
-      [definitions.indexUp, () => Number(engine.failure === null)],
+      [definitions.indexUp, () => Number(this.limitation()?.isOutage !== true)],
       [definitions.replicasDegraded, () => Number(engine.checkReplicas?.().status === "degraded")],
       [definitions.indexMemory, () => this.#sum("memoryBytes")],
       [definitions.indexMemoryLimit, () => Math.floor(settings().index.memoryBudget)],

@@ -28,7 +28,7 @@ export const vectorMetrics = {
   diskUsage: gauge("db_disk_usage_bytes", "Size of the store and the search index on disk."),
   diskReads: counter("db_disk_reads_total", "Blocks of 512 bytes that the node process has read from disk."),
   diskWrites: counter("db_disk_writes_total", "Blocks of 512 bytes that the node process has written to disk."),
-  indexUp: gauge("index_up", "1 if the search index is open and follows the store."),
+  indexUp: gauge("index_up", "1 if the search index follows the store, and can serve every collection."),
   replicasDegraded: gauge(
     "index_replicas_degraded",
     "1 while a replica in Weaviate is down, is being copied, rejects documents, or awaits a repair.",

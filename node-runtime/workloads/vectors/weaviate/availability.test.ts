@@ -1,28 +1,53 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Availability, type ReadKind } from "./availability.ts";
+import { findLimitation } from "./limitation.ts";
+import { InstancePool } from "./pool.ts";
 
-/** Each instance is a letter, and each shard a string of its replicas. By default, instance `a` is catching up. */
+/**
+ * Each instance is a letter, and each shard a string of its replicas. By default, instance `a` is catching up.
+ * `passed` have passed a check since their last start, and `passedEarlier` before it.
+ */
+function createDeps(
+  instances: string,
+  shards: string[],
+  { behind = "a", crashed = "", copied = "", passed = "", passedEarlier = "" } = {},
+) {
+  const names = instances.split("");
+  const describe = (name: string) => ({
+    name,
+    nodeId: name,
+    state: "active",
+    launch: passedEarlier.includes(name) ? 2 : 1,
+    ...(behind.includes(name) && { catchUp: 0 }),
+    ...(crashed.includes(name) && { hasDamagedGraphs: true, unrepairedCrashes: 1 }),
+    ...(copied.includes(name) && { unrepairedCopies: 1 }),
+  });
+  const checkedLaunches = Object.fromEntries((passed + passedEarlier).split("").map((name) => [name, 1]));
+  const mirror = {
+    instances: new Map(names.map((name) => [name, describe(name)])),
+    collectionsByUid: new Map([["1", {}]]),
+    classes: new Map([["1", { checkedLaunches }]]),
+    incomplete: new Set(),
+    skipped: {},
+    pendingMoves: 0,
+    getClassName: () => "C",
+  };
+  const probed = { ready: names, readiness: () => "ready", clientOf: (name: string) => name };
+  const pool = Object.assign(new InstancePool(mirror as never, ""), probed);
+  return { pool, mirror, settings: () => ({ weaviate: { replicationFactor: shards[0]?.length } }) };
+}
+
 async function route(
   instances: string,
   shards: string[],
-  { allowsStale = false, kind = "exact", behind = "a", crashed = "", copied = "" } = {},
+  {
+    allowsStale = false,
+    kind = "exact",
+    ...state
+  }: Parameters<typeof createDeps>[2] & { allowsStale?: boolean; kind?: string } = {},
 ) {
-  const names = instances.split("");
-  const pool = {
-    ready: names,
-    expected: names.map((name) => ({ name })),
-    readiness: () => "ready",
-    clientOf: (name: string) => name,
-    listCurrent: () => names.filter((name) => !behind.includes(name)),
-    isIntact: (name: string) => !(crashed + copied).includes(name),
-  };
-  const records = new Map(names.map((name) => [name, crashed.includes(name) ? { hasDamagedGraphs: true } : {}]));
-  const deps = {
-    pool,
-    mirror: { instances: records, incomplete: new Set(), pendingMoves: 0, getClassName: () => "C" },
-    settings: () => ({ weaviate: { replicationFactor: shards[0]?.length } }),
-  };
+  const deps = createDeps(instances, shards, state);
   const readShards = () => Promise.resolve(shards.map((replicas) => ({ replicas: replicas.split("") })));
   const query = { uid: "1", filter: null, deadline: 0, allowsStale };
   const { clients, isPartial } = await new Availability(deps as never, { readShards } as never).route(
@@ -69,4 +94,30 @@ test("before any replica has caught up, a search asks a majority of the replicas
     await assert.rejects(route("ab", ["ab"], { ...search, crashed: "a" }), /catching up/);
   }
   await assert.rejects(route("abc", ["abc"], { behind: "abc" }), /catching up/);
+});
+
+test("after a crash, replicas that have passed a check serve searches, but no lists or counts", async () => {
+  const state = { behind: "abc", crashed: "abc", passed: "ab" };
+  assert.equal(await route("abc", ["abc"], { ...state, kind: "graph" }), "a and b");
+  await assert.rejects(route("abc", ["abc"], state), /catching up/);
+  for (const change of [{ passed: "a" }, { passed: "a", passedEarlier: "bc" }, { copied: "b" }])
+    await assert.rejects(route("abc", ["abc"], { ...state, ...change, kind: "graph" }), /catching up/);
+});
+
+test("health reports an outage in exactly the states in which a vector search is refused", async () => {
+  const subsets = ["", "a", "c", "ab", "abc"];
+  for (const behind of subsets) {
+    for (const crashed of subsets) {
+      for (const passed of subsets) {
+        const state = { behind, crashed, passed };
+        const isRefused = await route("abc", ["abc"], { ...state, kind: "graph" }).then(
+          () => false,
+          () => true,
+        );
+        const limitation = findLimitation(createDeps("abc", ["abc"], state) as never);
+        assert.equal(limitation?.isOutage === true, isRefused, JSON.stringify(state));
+        assert.equal(limitation !== undefined, isRefused || crashed !== "");
+      }
+    }
+  }
 });

@@ -19,7 +19,7 @@ export interface Route {
 /** `exact`: a list or a count. `ranking`: a search by keywords or without a graph. `graph`: any other vector search. */
 export type ReadKind = "exact" | "ranking" | "graph";
 
-/** After a crash, a small collection is compared with etcd within this time. */
+/** After a crash, a collection normally passes its spot check within this time. */
 const catchUpWaitMilliseconds = 5_000;
 
 export class Availability {
@@ -48,7 +48,10 @@ export class Availability {
       if (majority !== undefined) return majority;
       if (Date.now() >= waitUntil) {
         const state = withAnyGraph === undefined ? "catching up" : "being repaired after a crash";
-        throw new Error(`the collection's replicas are ${state}; retry, or accept stale results with consistency=one`);
+        // A request to the Qdrant API cannot lower its consistency.
+        const advice =
+          "Retry; GET /health shows the progress. To accept stale results, set vectors.read_consistency to one";
+        throw new Error(`the collection's replicas are ${state}. ${advice}`);
       }
       await delay(100);
     }
@@ -87,8 +90,8 @@ export class Availability {
   }
 
   /**
-   * A write is acknowledged by a majority of a shard's replicas, so every majority has it unless a replica has crashed or is a
-   * new copy. That holds before any replica has been compared with etcd, which takes long in a large collection.
+   * A write is acknowledged by a majority of a shard's replicas, so every majority has it unless a replica is a new copy, or
+   * has crashed and not passed a check. That holds before any replica has been compared with etcd, which takes long in a large collection.
    */
   async #planMajority(uid: string): Promise<Route | undefined> {
     const { pool } = this.#deps;
@@ -96,7 +99,7 @@ export class Availability {
     const shards = await this.#readShards(uid).catch(() => []);
     const sources = new Set<string>();
     for (const { replicas } of shards) {
-      const intact = replicas.filter((name) => pool.isIntact(name));
+      const intact = replicas.filter((name) => pool.keepsWrites(name, uid));
       if (2 * intact.length <= replicas.length) return undefined;
       for (const name of intact) sources.add(name);
     }
@@ -106,11 +109,11 @@ export class Availability {
 
   /** Until the repair, a graph can lack vectors after a crash or a copy. */
   async #planGraphSearch(uid: string, current: readonly string[]): Promise<Route | undefined> {
-    const { pool, mirror } = this.#deps;
+    const { pool } = this.#deps;
     const intact = current.filter((name) => pool.isIntact(name));
     const best = await this.#plan(uid, intact);
     if (best !== undefined) return best;
-    const usable = current.filter((name) => mirror.instances.get(name)?.hasDamagedGraphs === undefined);
+    const usable = current.filter((name) => pool.hasUsableGraph(name, uid));
     const route = await this.#plan(uid, usable);
     if (route === undefined) return undefined;
     // Copies are recorded per instance, so it is not known which replica of a shard is the original.

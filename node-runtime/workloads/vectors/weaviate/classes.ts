@@ -27,6 +27,8 @@ export interface ClassRecord {
   readonly lastGeneration: number;
   /** Whether a repair has found that the graph is split. */
   readonly isSplit?: boolean | undefined;
+  /** The instances whose replicas have passed a check since their crash: the launch that was checked, by name. */
+  readonly checkedLaunches?: Readonly<Record<string, number>> | undefined;
   /** Why the last attempt to rebuild has failed. */
   readonly failure?: string | undefined;
 }

@@ -15,7 +15,7 @@ import { GrpcError, status } from "../../../grpc/status.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { StoreUnavailableError } from "../../../store/errors.ts";
 import { importDirectory, type Offload, offloadedStore, type ReferencedValue } from "../../../store/offloaded-store.ts";
-import type { ShardLayout, WorkloadContext } from "../../workload.ts";
+import type { Limitation, ShardLayout, WorkloadContext } from "../../workload.ts";
 import type { Shortage } from "../capacity.ts";
 import type { IndexedCollection, VectorEngine } from "../engine.ts";
 import { documentsPrefix, parseDocumentKey } from "../layout.ts";
@@ -35,6 +35,7 @@ import { latestFormat } from "./classes.ts";
 import { Counts } from "./counts.ts";
 import { readLatest } from "./entries.ts";
 import { lead, type LeaderDeps } from "./leader.ts";
+import { findLimitation } from "./limitation.ts";
 import { LocalInstance } from "./local-instance.ts";
 import { Mirror } from "./mirror.ts";
 import { ObjectStore } from "./object-store.ts";
@@ -101,6 +102,10 @@ export class WeaviateEngine implements VectorEngine {
 
   get formatVersion(): number {
     return this.#local?.formatVersion ?? latestFormat;
+  }
+
+  get version(): string | undefined {
+    return this.#local?.version;
   }
 
   get isOpen(): boolean {
@@ -257,6 +262,10 @@ export class WeaviateEngine implements VectorEngine {
     return { ...copies, acceptsWrites: false, reason: `Weaviate does not accept writes: ${this.#explainLag()}` };
   }
 
+  limitation(): Limitation | undefined {
+    return findLimitation(this.#deps);
+  }
+
   remoteShortage(): Shortage | undefined {
     const { pool, nodeId } = this.#deps;
     const full = pool.expected.find(
@@ -280,11 +289,8 @@ export class WeaviateEngine implements VectorEngine {
       const reason = `Weaviate rejects documents of these collections: ${affected.join(", ")}; searches miss them`;
       return { name, status: "degraded", reason };
     }
-    const crashed = pool.expected.filter((each) => each.unrepairedCrashes !== undefined).map(({ nodeId }) => nodeId);
-    if (crashed.length > 0) {
-      const reason = `Weaviate has crashed on ${crashed.join(", ")}, and the leader's repair has not completed`;
-      return { name, status: "degraded", reason };
-    }
+    const limitation = this.limitation();
+    if (limitation !== undefined) return { name, status: "degraded", reason: limitation.reason };
     if (mirror.pendingMoves > 0) {
       const reason = `${mirror.pendingMoves} replicas still have to be copied, moved or removed`;
       return { name, status: "degraded", reason };

@@ -1,7 +1,7 @@
 /** The work that one node does for the whole cluster: applying changes, offloading them, placing replicas, and repairs. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Applier } from "./applier.ts";
-import { repairIndexes } from "./index-repair.ts";
+import { IndexRepair } from "./index-repair.ts";
 import { Offloader } from "./offloader.ts";
 import { type RebuildDeps, Rebuilder } from "./rebuild.ts";
 import { repeat } from "./repeat.ts";
@@ -25,13 +25,15 @@ export async function lead(deps: LeaderDeps, stop: AbortSignal): Promise<void> {
   topology.reset();
   const offloader = new Offloader(deps, objects, (uid, level) => topology.listHolders(uid, level));
   const rebuilder = new Rebuilder(deps);
+  const repair = new IndexRepair(deps);
   const tasks = [
     ...(await Applier.start({ ...deps, offloader, signal })),
     watchLeadership(),
     repeat("place Weaviate's replicas", () => topology.reconcile(), { log, signal }),
     repeat("rebuild collections", () => rebuilder.run(signal), { log, signal }),
+    repeat("check collections after a crash", () => repair.spotCheckAll(signal), { log, signal, maxBackoff: 10_000 }),
     // Each attempt reads all documents.
-    repeat("repair Weaviate's indexes", () => repairIndexes(deps, topology.isTransferring, signal), {
+    repeat("repair Weaviate's indexes", () => repair.repairAll(topology.isTransferring, signal), {
       log,
       signal,
       maxBackoff: 600_000,

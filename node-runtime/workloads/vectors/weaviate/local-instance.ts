@@ -17,7 +17,7 @@ import { markCleanShutdown, recordLaunch } from "./index-repair.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { describeLaunch, type Launch } from "./environment.ts";
 import { formatKey, type Instance, putInstance, secretKey } from "./records.ts";
-import { deleteOldSnapshots, previousMinor, readMinorVersion, requireSupported } from "./version.ts";
+import { deleteOldSnapshots, previousMinor, readExecutableVersion, requireSupported } from "./version.ts";
 
 /** A drained member is normally removed from the cluster within this time. Otherwise it takes replicas again. */
 const rejoinMilliseconds = 5 * 60_000;
@@ -30,6 +30,8 @@ export class LocalInstance {
   launches = 0;
   /** The latest format version that this member's Weaviate may write. */
   formatVersion = 0;
+  /** Of the executable. Undefined for a wrapper script. */
+  version: string | undefined;
   readonly #deps: WeaviateDeps;
   readonly #home: string;
   #running: { name: string; supervisor: EngineSupervisor } | undefined;
@@ -185,7 +187,8 @@ export class LocalInstance {
   async #checkVersion(): Promise<number | undefined> {
     const { config, mirror, log } = this.#deps;
     const executable = locateEngine(weaviate, config().vectors.weaviate.binary, process.env);
-    const minor = await readMinorVersion(executable);
+    const { version, minor } = (await readExecutableVersion(executable)) ?? {};
+    this.version = version;
     requireSupported(minor, mirror.format >= latestFormat);
     if (minor === previousMinor) log.warn({ executable }, `this Weaviate is out of support. ${weaviate.installHint}`);
     this.formatVersion = minor === previousMinor ? latestFormat - 1 : latestFormat;

@@ -4,6 +4,7 @@ import { Loop } from "../../../common/loop.ts";
 import { importKey, parseReference } from "../../../store/offloaded-store.ts";
 import type { Operation, Store, WatchEvent } from "../../../store/store.ts";
 import { Watermark } from "../../../common/watermark.ts";
+import type { RepairProgress } from "../../workload.ts";
 import type { IndexedCollection } from "../engine.ts";
 import {
   aliasesKey,
@@ -41,6 +42,7 @@ export class Mirror {
   movesRevision = 0;
   /** The revision of the last crash or replica copy. */
   suspectBefore = 0;
+  repair: RepairProgress | undefined;
   /** The node that is importing restored documents. */
   importer: string | undefined;
   readonly seen = new Watermark();
@@ -177,6 +179,7 @@ export class Mirror {
       map.clear();
     this.changeLog.markGap();
     this.importer = undefined;
+    this.repair = undefined;
     this.aliases = new Map();
     for (const { key, value, modRevision } of entries)
       this.#set(key, value, key === records.suspectWritesKey ? modRevision : revision);
@@ -258,6 +261,8 @@ export class Mirror {
       this.pendingMoves = Number(value ?? 0);
       this.movesRevision = revision;
     } else if (key === records.suspectWritesKey) this.suspectBefore = revision;
+    else if (key === records.repairKey)
+      this.repair = value === undefined ? undefined : (JSON.parse(value) as RepairProgress);
     else if (key === aliasesKey) this.aliases = decodeAliases(value);
     else if (key === importKey) this.importer = value;
     else if (key.startsWith(droppedPrefix)) this.#onDropped();

@@ -72,6 +72,22 @@ export class InstancePool {
     return this.serves(name) && (unrepairedCrashes ?? unrepairedCopies) === undefined;
   }
 
+  /** Whether an instance serves, and still has the writes to a collection that it has acknowledged. */
+  keepsWrites(name: string, uid: string): boolean {
+    const isCopy = this.#mirror.instances.get(name)?.unrepairedCopies !== undefined;
+    return this.isIntact(name) || (this.serves(name) && !isCopy && this.hasPassedCheck(name, uid));
+  }
+
+  hasUsableGraph(name: string, uid: string): boolean {
+    return this.#mirror.instances.get(name)?.hasDamagedGraphs === undefined || this.hasPassedCheck(name, uid);
+  }
+
+  /** Whether the leader has checked an instance's replicas of a collection since it last started. */
+  hasPassedCheck(name: string, uid: string): boolean {
+    const { instances, classes } = this.#mirror;
+    return classes.get(uid)?.checkedLaunches?.[name] === (instances.get(name)?.launch ?? 0);
+  }
+
   reportOutage(): void {
     this.#outage.abort();
     this.#outage = new AbortController();

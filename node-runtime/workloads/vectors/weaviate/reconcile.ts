@@ -29,11 +29,28 @@ export function toExpected({ id, revision, value }: VersionedValue): ExpectedVal
 }
 
 /** If more vectors are unreachable, the graph is probably split, and only a rebuild joins it. */
-const splitShare = 0.02;
+export const splitShare = 0.02;
 const minSplitVectors = 100;
 
 /** Per instance. Vector searches may be waiting for the repair, or competing with it. */
 const concurrentSearches = 4;
+
+interface RepairOptions {
+  /** Default: all. */
+  readonly collections?: readonly Collection[];
+  readonly onChecked?: (documents: number) => void;
+  /** Called for each collection that has lost no documents. */
+  readonly onRepaired?: (collection: Collection) => Promise<void>;
+}
+
+interface RepairResult {
+  readonly repaired: Version[];
+  /** No ready instance has these. */
+  readonly lost: Version[];
+  /** The number of offloaded documents that at least one instance lacks. */
+  readonly missing: number;
+  readonly unreachable: number;
+}
 
 export class Reconciler {
   readonly #deps: WeaviateDeps;
@@ -70,13 +87,17 @@ export class Reconciler {
   async repairAll(
     suspects: readonly WeaviateClient[],
     signal: AbortSignal,
+    { collections = [...this.#deps.mirror.collectionsByUid.values()], onChecked, onRepaired }: RepairOptions = {},
   ): Promise<{ checked: number; repaired: number; loss?: Error }> {
     const total = { checked: 0, repaired: 0 };
     const losses: string[] = [];
-    for (const collection of Array.from(this.#deps.mirror.collectionsByUid.values())) {
+    for (const collection of collections) {
       const startRevision = this.#deps.mirror.seen.value;
-      const { checked, repaired, lost } = await this.#repair(collection, suspects, signal);
-      if (lost.length === 0) await this.allowSearches(collection.uid, startRevision);
+      const { checked, repaired, lost } = await this.#repair(collection, suspects, signal, onChecked);
+      if (lost.length === 0) {
+        await this.allowSearches(collection.uid, startRevision);
+        await onRepaired?.(collection);
+      }
       total.checked += checked;
       total.repaired += repaired;
       const examples = lost.slice(0, 10).map(({ id }) => JSON.stringify(id));
@@ -104,6 +125,7 @@ export class Reconciler {
     collection: Collection,
     suspects: readonly WeaviateClient[],
     signal: AbortSignal,
+    onChecked: RepairOptions["onChecked"],
   ): Promise<{ checked: number; repaired: number; lost: Version[] }> {
     const result = { checked: 0, repaired: await this.deleteObsolete(collection, signal), lost: [] as Version[] };
     let unreachable = 0;
@@ -111,19 +133,31 @@ export class Reconciler {
       // Documents that are still on their way to Weaviate need no repair.
       const recent = entries.filter(({ value }) => parseReference(value) === undefined);
       await this.#deps.mirror.awaitApplied(Math.max(0, ...recent.map(getValueRevision)), signal);
-      const page = await this.repairDocuments(collection, entries.map(toVersionedValue), signal, suspects);
+      const page = await this.repairGraph(collection, entries.map(toVersionedValue), signal, suspects);
       const { repaired, lost } = page;
       result.checked += entries.length;
       result.repaired += repaired.length;
       result.lost.push(...lost);
-      // A new revision may have been linked only to its unreachable predecessor, which is now deleted.
-      const rewritten = await readLatest(this.#deps.store, collection.uid, repaired);
-      const documents = rewritten.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
-      if (documents.length > 0) await this.repairDocuments(collection, documents, signal, suspects);
       unreachable += page.unreachable;
+      onChecked?.(entries.length);
     }
     if (unreachable > Math.max(minSplitVectors, splitShare * result.checked))
       await this.#deps.mirror.updateClass(collection.uid, () => ({ isSplit: true }));
+    return result;
+  }
+
+  /** Like {@link repairDocuments}, and also checks the documents that it has written again. */
+  async repairGraph(
+    collection: Collection,
+    documents: readonly VersionedValue[],
+    signal: AbortSignal,
+    suspects: readonly WeaviateClient[],
+  ): Promise<RepairResult> {
+    const result = await this.repairDocuments(collection, documents, signal, suspects);
+    // A new revision may have been linked only to its unreachable predecessor, which is now deleted.
+    const entries = await readLatest(this.#deps.store, collection.uid, result.repaired);
+    const rewritten = entries.flatMap((entry) => (entry === undefined ? [] : toVersionedValue(entry)));
+    if (rewritten.length > 0) await this.repairDocuments(collection, rewritten, signal, suspects);
     return result;
   }
 
@@ -136,7 +170,7 @@ export class Reconciler {
     documents: readonly VersionedValue[],
     signal: AbortSignal,
     suspects: readonly WeaviateClient[] = [],
-  ): Promise<{ repaired: Version[]; lost: Version[]; unreachable: number }> {
+  ): Promise<RepairResult> {
     const { store, pool, mirror, settings } = this.#deps;
     signal.throwIfAborted();
     const expected = documents.map(toExpected);
@@ -146,17 +180,21 @@ export class Reconciler {
     if (copies.length === 0) throw new Error("no Weaviate instance is ready");
     const incomplete: VersionedValue[] = [];
     const absent: Version[] = [];
+    const lacking: Version[] = [];
     const indexed: (VersionedValue & { vector: Buffer | undefined })[] = [];
     for (const [at, document] of documents.entries()) {
       // The offloader retries these.
       if (mirror.isRejected(collection.uid, document.id)) continue;
       const found = copies.map((copy) => copy[at]);
       const object = found.find(Boolean);
-      const value = parseReference(document.value) === undefined ? document.value : object?.value;
+      const isOffloaded = parseReference(document.value) !== undefined;
+      const value = isOffloaded ? object?.value : document.value;
+      if (isOffloaded && found.includes(undefined)) lacking.push(document);
       if (value === undefined) absent.push(document);
       else if (!found.every((each) => each?.isIndexed)) incomplete.push({ ...document, value });
       else indexed.push({ ...document, value, vector: object?.vector });
     }
+    const { length: missing } = await selectCurrent(store, collection.uid, lacking);
     let unreachable = 0;
     for (const chunk of toChunks(indexed, concurrentSearches)) {
       const found = await Promise.all(chunk.map((each) => this.#isReachable(collection, each, each.vector, suspects)));
@@ -171,7 +209,7 @@ export class Reconciler {
       while (mirror.backlogBytes >= settings().weaviate.maxBacklogBytes) await delay(500, undefined, { signal });
       await mirror.awaitApplied(await replaceValues(store, collection.uid, incomplete, ({ value }) => value), signal);
     }
-    return { repaired: incomplete, unreachable, lost: await selectCurrent(store, collection.uid, absent) };
+    return { repaired: incomplete, missing, unreachable, lost: await selectCurrent(store, collection.uid, absent) };
   }
 
   async #isReachable(

@@ -13,6 +13,8 @@ export const progressKey = `${recordsPrefix}progress`;
 export const pendingMovesKey = `${recordsPrefix}pending-moves`;
 /** Written after a crash or a replica copy. Writes before its revision may be missing from an instance's indexes. */
 export const suspectWritesKey = `${recordsPrefix}suspect-writes`;
+/** Exists while the leader repairs the indexes. The value is a `RepairProgress`. */
+export const repairKey = `${recordsPrefix}repair`;
 /** Followed by the UID of a collection that has lost a shard. Its searches fail while the key exists. */
 export const incompletePrefix = `${recordsPrefix}incomplete/`;
 /** Followed by `UID/ID` of a document that Weaviate rejects. The value is Weaviate's error. */

@@ -12,12 +12,14 @@ export const supportedMinor = 39;
  * Weaviate has no `--version` flag, so this reads the API description in the executable.
  * @returns undefined for a wrapper script
  */
-export async function readMinorVersion(executable: string): Promise<number | undefined> {
+export async function readExecutableVersion(
+  executable: string,
+): Promise<{ version: string; minor: number } | undefined> {
   let previous = "";
   for await (const chunk of createReadStream(executable, { encoding: "latin1", highWaterMark: 1 << 20 })) {
     const text = previous + (chunk as string);
-    const [, minor] = /"email": "hello@weaviate\.io"\s*\},\s*"version": "1\.(\d+)\./.exec(text) ?? [];
-    if (minor !== undefined) return Number(minor);
+    const [, version, minor] = /"email": "hello@weaviate\.io"\s*\},\s*"version": "(1\.(\d+)\.[^"]*)"/.exec(text) ?? [];
+    if (version !== undefined) return { version, minor: Number(minor) };
     previous = text.slice(-100);
   }
   return undefined;
