@@ -3,15 +3,16 @@
  * tables, or one JSON document with --json.
  * - `--seconds N`: duration of each measurement (default 5).
  * - `--kills N`: number of leader kills (default 20).
- * - `--only lone-node|cluster|growth|tasks|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing|overload`:
- *   runs one benchmark. `kubernetes` and `overload` (both need root), `inference-soak` (`--minutes N`, default 15) and `tracing`
- *   run only if selected. `fault-tolerance` takes 25 minutes.
+ * - `--only lone-node|cluster|growth|tasks|inference|vectors|artifacts|fault-tolerance|kubernetes|inference-soak|tracing|overload|large-store`:
+ *   runs one benchmark. `kubernetes` and `overload` (both need root), `inference-soak` (`--minutes N`, default 15), `tracing`
+ *   and `large-store` run only if selected. `fault-tolerance` takes 25 minutes.
  * - `--systems coordinator,grape,maif`: the systems that `growth` measures.
  * - `--queues delayed,node,bullmq,pg-boss,cluster` and `--shapes single,chained,batch,latency,takeover`: the servers and loads of `tasks`.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
- * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
- * - `--program FILE`: another build of the node, such as an earlier release. `kubernetes` and `inference-soak` ignore it.
+ * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10), or of the
+ *   documents that `large-store` writes to etcd (default and maximum 5).
+ * - `--program FILE`: another build of the node, such as an earlier release. `kubernetes`, `inference-soak` and `large-store` ignore it.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
@@ -35,6 +36,7 @@ import { describeSingleNode, measureSingleNode } from "./single-node.ts";
 import { describeTasks } from "./tasks/describe.ts";
 import { measureTasks, queueNames, shapeNames } from "./tasks/tasks.ts";
 import { measureTracing } from "./tracing.ts";
+import { describeLargeStoreStep, measureLargeStore } from "./vectors/large-store.ts";
 import { describeVectors, measureVectors } from "./vectors/vectors.ts";
 
 const { values } = parseArgs({
@@ -137,6 +139,11 @@ if (values.only === "overload") {
   report["overload"] = overload;
   if (overload.requests.some(({ fault }) => fault !== undefined)) process.exitCode = 1;
   if (!values.json) process.stdout.write(`${describeOverload(overload)}\n`);
+}
+if (values.only === "large-store") {
+  report["large_store"] = await measureLargeStore(Math.min(5, Number(values.gibibytes)), (step) => {
+    if (!values.json) process.stdout.write(`${describeLargeStoreStep(step)}\n`);
+  });
 }
 if (values.only === "tracing") {
   const rounds = await measureTracing(seconds, program);

@@ -196,9 +196,14 @@ export abstract class Stack<Node extends Member = Member> extends Cluster<Node> 
   }
 
   async saveLogs(t: TestContext): Promise<void> {
+    t.diagnostic(`${t.fullName}: the logs are in ${await this.copyLogs()}`);
+  }
+
+  /** Returns the directory of the copies. */
+  async copyLogs(): Promise<string> {
     const target = await mkdtemp(join(tmpdir(), "quorumkit-logs-"));
     const logs = await this.readLogs().catch((error: unknown) => [["unreadable", inspect(error)] as const]);
     for (const [name, text] of logs) await writeFile(join(target, `${name}.log`), text);
-    t.diagnostic(`${t.fullName}: the logs are in ${target}`);
+    return target;
   }
 }
