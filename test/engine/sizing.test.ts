@@ -4,7 +4,11 @@ import { symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { layer, mapAt, parseSize, quotaOf, readClusterSpec, systemNames } from "@quorumkit/schema";
-import { computeIndexBudget, estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
+import {
+  computeIndexBudget,
+  estimateVectorMemory,
+  toGraphShape,
+} from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { parse, stringify } from "yaml";
 import { run } from "../support/command.ts";
 import { findCodeBlock, findCommands } from "../support/markdown.ts";
@@ -55,7 +59,7 @@ test("the OllamaMax example has eight slots after a failure", () => {
 
 test("the Grape example holds 4.1 million vectors", () => {
   const { vectors, resources } = readSpec("grape");
-  const bytes = estimateVectorMemory(vectors.dimension, vectors.index.hnsw.m, false);
+  const bytes = estimateVectorMemory(vectors.dimension, toGraphShape(vectors.index, true));
   assert.equal(bytes, 3_448);
   assert.equal(Math.floor((0.6 * computeIndexBudget(parseSize(resources.limits.memory))) / bytes / 1e5), 41);
 });

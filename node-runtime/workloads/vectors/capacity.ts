@@ -41,7 +41,7 @@ export class Capacity {
     const disk = await this.#checkDisk(bytes);
     if (disk !== undefined) throw this.reject(disk);
     const shape = this.#engine.getShape ? this.#engine.getShape(collection.uid) : this.#settings().index.shape;
-    const perVector = shape === null ? 0 : estimateVectorMemory(collection.dimension, shape.m, shape.binary);
+    const perVector = shape === null ? 0 : estimateVectorMemory(collection.dimension, shape);
     const needed = { documents: ids.length, memoryBytes: vectors * perVector, storedBytes: bytes };
     const perDocument = bytes / ids.length;
     if (this.#checkTotals(needed).length > 0) {
@@ -107,7 +107,7 @@ export class Capacity {
     if (needed.memoryBytes > 0 && memoryBytes + needed.memoryBytes > index.memoryBudget) {
       const figures = `the index uses ${formatSize(memoryBytes)} of its ${formatSize(index.memoryBudget)} of memory, and this write needs ${formatSize(needed.memoryBytes)} more`;
       const advice =
-        "raise resources.limits.memory, delete documents, or set vectors.index.quantization to binary and wait for the rebuild";
+        "raise resources.limits.memory, delete documents, or set vectors.index.quantization to bfloat16 or binary and wait for the rebuild";
       shortages.push({ reason: "memory", detail: `${figures}; ${advice}` });
     }
     if (needed.storedBytes > 0 && storedBytes + needed.storedBytes > maxStoredBytes) {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { defaultReplicationFactor } from "@quorumkit/schema/internal/redundancy.ts";
 import { engineOfNode, type NodeConfig, parseDuration, parseSize, quotaOf } from "@quorumkit/schema";
 import { usesWeaviate } from "@quorumkit/schema/internal/workloads/vectors/engine.ts";
-import { computeIndexBudget } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
+import { computeIndexBudget, toGraphShape } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { getMemoryLimit } from "../../common/memory-limit.ts";
 
 export type VectorSettings = ReturnType<typeof vectorSettings>;
@@ -36,7 +36,6 @@ export function vectorSettings(config: NodeConfig) {
       ? Math.min(defaultCacheBytes, Math.floor(cacheLimit / 4), cacheLimit - parseSize(other))
       : parseSize(size);
   const resultCacheBytes = cache.queryResults && !usesWeaviate(config) ? cacheBytes(cache.queries, cache.metadata) : 0;
-  const { m, efConstruction, efSearch } = index.hnsw;
   const memoryBudget = computeIndexBudget(memory);
   return {
     ...unconverted,
@@ -54,13 +53,13 @@ export function vectorSettings(config: NodeConfig) {
       transactionBytes: maxTransactionBytes[engineOfNode(config)],
       bufferSize: Math.min(parseSize(writes.bufferSize), memory / 8),
     },
-    search: { ef: efSearch, timeout: parseDuration(search.timeout), maxResults: search.maxResults },
+    search: { ef: index.hnsw.efSearch, timeout: parseDuration(search.timeout), maxResults: search.maxResults },
     /** Null if results are not cached. */
     // The cache accepts only whole milliseconds.
     resultCache:
       resultCacheBytes > 0 ? { bytes: resultCacheBytes, ttl: Math.round(parseDuration(cache.queryTtl)) } : null,
     index: {
-      shape: index.type === "flat" ? null : { m, efConstruction, binary: index.quantization === "binary" },
+      shape: index.type === "flat" ? null : toGraphShape(index, usesWeaviate(config)),
       rebuildThreshold: index.rebuildThreshold,
       // One core is left for the thread that serves HTTP.
       searchThreads: search.threads ?? Math.max(1, Math.min(8, availableParallelism() - 1)),

@@ -1,8 +1,25 @@
 /** The memory model that validation and the nodes share. */
+import type { NodeConfig } from "../../node-config.ts";
 
-/** Returns the bytes that one vector takes in an HNSW graph with `m` links. */
-export function estimateVectorMemory(dimension: number, m: number, binary: boolean): number {
-  return (binary ? Math.ceil(dimension / 8) : 4 * dimension) + 8 * m + 120;
+/** The options that determine how an HNSW graph is built. */
+export interface GraphShape {
+  readonly m: number;
+  readonly efConstruction: number;
+  readonly binary: boolean;
+  /** Never false, so that a shape equals one that an earlier release has saved. */
+  readonly bfloat16?: true;
+}
+
+/** Weaviate has no half-precision graph. */
+export function toGraphShape({ hnsw, quantization }: NodeConfig["vectors"]["index"], onWeaviate: boolean): GraphShape {
+  const shape = { m: hnsw.m, efConstruction: hnsw.efConstruction, binary: quantization === "binary" };
+  return quantization === "bfloat16" && !onWeaviate ? { ...shape, bfloat16: true } : shape;
+}
+
+/** Returns the bytes that one vector takes in a graph. */
+export function estimateVectorMemory(dimension: number, { m, binary, bfloat16 }: GraphShape): number {
+  const bits = binary ? 1 : bfloat16 ? 16 : 32;
+  return Math.ceil((bits * dimension) / 8) + 8 * m + 120;
 }
 
 /** Returns the part of a node's memory limit that the graphs may use. The rest is for requests, caches and the store. */

@@ -12,6 +12,10 @@ function supportsWeaviate(spec: ClusterSpec): boolean {
   return usesEtcd(spec) && spec.consensus.mode === "managed" && spec.regions.mode !== "stretched";
 }
 
+export function deploysWeaviate(spec: ClusterSpec): boolean {
+  return supportsWeaviate(spec) && spec.vectors.weaviate.enabled;
+}
+
 export const optionUse: OptionUse = {
   exclusive: [
     "security.apiKeys.[].quotas.searchesPerDay",
@@ -33,7 +37,7 @@ export const optionUse: OptionUse = {
     },
     {
       options: [...resultCacheOptions, ...graphOptions, "vectors.search.threads"],
-      when: (spec) => supportsWeaviate(spec) && spec.vectors.weaviate.enabled,
+      when: deploysWeaviate,
       because: "Weaviate builds and searches the index, and its results are not cached",
       fix: "deploy the cluster with vectors.weaviate.enabled: false",
     },

@@ -169,9 +169,9 @@ const index = section(
       apply: "hot",
       impact: "none",
     }),
-    quantization: option(z.enum(["none", "binary", "product"]).default("none"), {
+    quantization: option(z.enum(["none", "bfloat16", "binary", "product"]).default("none"), {
       description:
-        "Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` acts like `none`.",
+        "Shrinks the vectors in memory. `bfloat16` halves them with nearly the same recall, but not on Weaviate. `binary` keeps one bit per dimension, and suits 1,000 dimensions or more. Both rescore the results with the full vectors. `product` acts like `none`.",
       apply: "hot",
       impact: "none",
     }),

@@ -4,7 +4,8 @@ import { parseSize } from "../../kit/size.ts";
 import { countAllowedCopies, countLargestCluster } from "../../rules/member-counts.ts";
 import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
-import { computeIndexBudget, estimateVectorMemory } from "./memory.ts";
+import { computeIndexBudget, estimateVectorMemory, toGraphShape } from "./memory.ts";
+import { deploysWeaviate } from "./option-use.ts";
 import { noProductQuantization, vectors } from "./options.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
@@ -89,13 +90,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "If vectors.max_documents is set, the index for that many vectors should fit within the memory limit.",
     reads: ["system", "vectors.maxDocuments", "vectors.dimension", "vectors.index", "resources.limits.memory"],
     check: ({ system, vectors: { maxDocuments, dimension, index }, resources }) => {
-      const perVector = estimateVectorMemory(dimension, index.hnsw.m, index.quantization === "binary");
+      const perVector = estimateVectorMemory(dimension, toGraphShape(index, false));
       const capacity = Math.floor(computeIndexBudget(parseSize(resources.limits.memory)) / perVector);
       const isSet = maxDocuments !== vectors.shape.maxDocuments.parse(undefined);
       return violationIf(system === "grape" && index.type === "hnsw" && isSet && maxDocuments > capacity, {
         path: "vectors.maxDocuments",
         message: `resources.limits.memory (${resources.limits.memory}) holds about ${capacity} vectors of ${dimension} dimensions, and further documents get 507`,
-        want: `at most ${capacity}, a higher memory limit, or vectors.index.quantization: binary`,
+        want: `at most ${capacity}, a higher memory limit, or vectors.index.quantization: bfloat16 or binary`,
       });
     },
     counterexample: { system: "grape", vectors: { max_documents: 20_000_000 } },
@@ -140,6 +141,23 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
       members: 3,
       target: { kind: "compose" },
       vectors: { replication_factor: 2, weaviate: { enabled: false } },
+    },
+  },
+  {
+    id: "bfloat16-without-weaviate",
+    severity: "warning",
+    description: "A half-precision graph has no effect on Weaviate.",
+    reads: ["system", "members", "consensus", "regions.mode", "vectors.weaviate.enabled", "vectors.index.quantization"],
+    check: (spec) =>
+      violationIf(spec.system === "grape" && deploysWeaviate(spec) && spec.vectors.index.quantization === "bfloat16", {
+        path: "vectors.index.quantization",
+        message: "Weaviate has no half-precision graph, so the full vectors stay in memory",
+        want: "none or binary",
+      }),
+    counterexample: {
+      system: "grape",
+      consensus: { engine: "etcd" },
+      vectors: { index: { quantization: "bfloat16" } },
     },
   },
   {

@@ -51,7 +51,7 @@ export class CollectionIndex {
   get neededMemory(): number {
     const { shape } = this.#context.settings();
     if (shape === null) return 0;
-    return this.table.counts.vectors * estimateVectorMemory(this.collection.dimension, shape.m, shape.binary);
+    return this.table.counts.vectors * estimateVectorMemory(this.collection.dimension, shape);
   }
 
   stats(): CollectionStats {

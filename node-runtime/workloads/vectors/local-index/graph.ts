@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import { estimateVectorMemory } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { type BatchMatches, Index, type Matches, MetricKind, ScalarKind } from "usearch";
-import type { Collection } from "../types.ts";
+import type { Collection, Distance } from "../types.ts";
 import { measureEuclidean, measureLength, type Neighbor, prepareVector } from "../distance.ts";
 import { Duplicates, type SavedDuplicates } from "./duplicates.ts";
 import { type GraphShape, queriesPerThread } from "./protocol.ts";
@@ -15,6 +15,9 @@ const wideTolerance = 0.1;
 
 /** Within these fractions, float32 rounds many of the graph's distances to the same value. */
 const narrowTolerances = { cosine: 2e-3, dot: 2e-3, l2: 1e-5 };
+
+/** bfloat16 rounds each of two vectors by up to 2 ** -8 of its length. This is twice their sum. */
+const bfloat16Tolerance = 2 ** -6;
 
 /** With fewer dimensions, distinct vectors are often within the wide tolerance, and do not trap a search. */
 const minWideDimension = 16;
@@ -61,6 +64,7 @@ export class Graph {
   tombstones = 0;
   readonly duplicates = new Duplicates();
   readonly #collection: Collection;
+  readonly #narrowTolerance: number;
   #tolerance: number;
   #hasDuplicates = false;
   readonly #index: Index;
@@ -72,11 +76,11 @@ export class Graph {
     this.#collection = collection;
     this.shape = shape;
     const isWide = shape.binary || collection.dimension >= minWideDimension;
-    this.#tolerance = isWide ? wideTolerance : narrowTolerances[collection.distance];
+    this.#narrowTolerance = shape.bfloat16 ? bfloat16Tolerance : narrowTolerances[collection.distance];
+    this.#tolerance = isWide ? wideTolerance : this.#narrowTolerance;
     this.#index = new Index({
       dimensions: collection.dimension,
-      metric: shape.binary ? MetricKind.Hamming : collection.distance === "l2" ? MetricKind.L2sq : MetricKind.IP,
-      quantization: shape.binary ? ScalarKind.B1 : ScalarKind.F32,
+      ...selectKinds(shape, collection.distance),
       connectivity: shape.m,
       expansion_add: shape.efConstruction,
       // The width of a search is the greater of this constant and the number of requested results.
@@ -89,13 +93,18 @@ export class Graph {
     return this.#index.size();
   }
 
+  /** If true, the distances of its results are only good for ordering them roughly. */
+  get isQuantized(): boolean {
+    return this.shape.binary || this.shape.bfloat16 === true;
+  }
+
   /** The number of entries and their duplicates. */
   get size(): number {
     return this.entries + this.duplicates.size;
   }
 
   get bytesPerVector(): number {
-    return estimateVectorMemory(this.#collection.dimension, this.shape.m, this.shape.binary);
+    return estimateVectorMemory(this.#collection.dimension, this.shape);
   }
 
   get memoryBytes(): number {
@@ -187,7 +196,7 @@ export class Graph {
       // A binary graph cannot distinguish vectors with the same signs, however far apart they are.
       if (!binary && offset > this.#tolerance * length) continue;
       const { near, radius } = this.duplicates.add(key, entry, offset);
-      const narrow = narrowTolerances[metric];
+      const narrow = this.#narrowTolerance;
       if (!binary && near.size > maxNearDuplicates && this.#tolerance > narrow && radius > narrow * length) {
         this.#tolerance = narrow;
         this.duplicates.remove(key);
@@ -271,6 +280,16 @@ export class Graph {
     this.duplicates.load(duplicates);
     this.#hasDuplicates = duplicates.groups.length + duplicates.unplaced.length > 0;
   }
+}
+
+function selectKinds(shape: GraphShape, distance: Distance): { metric: MetricKind; quantization: ScalarKind } {
+  if (shape.binary) return { metric: MetricKind.Hamming, quantization: ScalarKind.B1 };
+  // Rounding changes the length of a unit vector, which would outweigh the small angles between near ones in a dot product.
+  const isEuclidean = distance === "l2" || (distance === "cosine" && shape.bfloat16 === true);
+  return {
+    metric: isEuclidean ? MetricKind.L2sq : MetricKind.IP,
+    quantization: shape.bfloat16 ? ScalarKind.BF16 : ScalarKind.F32,
+  };
 }
 
 function toNeighbors({ keys, distances }: Matches, keep: number): Neighbor[] {

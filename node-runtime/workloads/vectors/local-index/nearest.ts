@@ -34,7 +34,7 @@ const smallScan = 2_000;
 /** Hamming distances are coarse, so a binary graph supplies this many candidates per result. */
 const oversampling = 10;
 
-/** Extra neighbors, in case a concurrent write has deleted some. */
+/** Extra neighbors, in case a concurrent write has deleted some, or bfloat16 has put them in the wrong order. */
 const spare = 8;
 
 export class NearestSearch {
@@ -63,7 +63,7 @@ export class NearestSearch {
     const wanted = this.#query.depth * (graph.shape.binary ? oversampling : 1);
     const entries = await (filter === null ? this.#searchAll(graph, wanted) : this.#searchMatching(graph, wanted));
     if (entries === undefined) return this.#scan(matcher.listVectorKeys(0));
-    let found = graph.shape.binary ? await this.#scan([entries.matching.map(({ key }) => key)]) : entries.matching;
+    let found = graph.isQuantized ? await this.#scan([entries.matching.map(({ key }) => key)]) : entries.matching;
     if (duplicates.groups.size > 0) found = await this.#addDuplicates(graph, entries.all, found);
     if (unplaced.length > 0) found = this.#merge(found, await this.#scan([await matcher.select(unplaced, Number)]));
     if (duplicates.dissolved !== dissolved) throw new NeedsLock();

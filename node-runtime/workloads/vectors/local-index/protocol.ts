@@ -1,12 +1,7 @@
 /** The messages between the node and the thread of its search index. */
 import type { Collection, DocumentView, Filter, KeywordMatch } from "../types.ts";
 
-/** The options that determine how a graph is built. */
-export interface GraphShape {
-  readonly m: number;
-  readonly efConstruction: number;
-  readonly binary: boolean;
-}
+export type { GraphShape } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 
 export interface DocumentChange {
   readonly id: string;

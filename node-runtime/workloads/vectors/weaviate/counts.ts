@@ -61,7 +61,7 @@ export class Counts {
     const { shards } = mirror.getClass(uid);
     const held = Math.ceil((shards * settings().weaviate.replicationFactor) / cluster.members().length);
     const vectors = Math.min(1, held / shards) * (this.#counts.get(uid)?.vectors ?? 0);
-    return Math.round(vectors * estimateVectorMemory(dimension, shape.m, shape.binary));
+    return Math.round(vectors * estimateVectorMemory(dimension, shape));
   }
 
   /** @param exact reads all collections now, instead of the changed ones every few seconds */
