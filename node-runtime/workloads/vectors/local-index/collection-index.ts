@@ -200,7 +200,7 @@ export class CollectionIndex {
       const fitting = graph.hasFreeSlot ? 1 : Math.floor((maxBytes - graph.memoryBytes) / graph.bytesPerVector);
       if (fitting < 1) break;
       const batch = keys.slice(added, added + Math.min(fitting, graph.planBatch(constructionThreads)));
-      graph.add(batch, (key) => this.table.readVector(key));
+      graph.add(batch, (key) => this.table.readVector(key), constructionThreads);
       added += batch.length;
       if (graph === this.graph) this.#noteChange(batch.length);
       if (slice.isDue) await slice.pause();

@@ -65,14 +65,14 @@ test(
     const vectors = Array.from({ length: 1_116 }, (_, at) => seededVector(Math.min(at, 1_112), 16));
     const keys = vectors.map((_, at) => at + 1);
     const graph = fill(createGraph(16), vectors, keys.slice(0, 1_100));
-    assert.deepEqual([graph.planBatch(1), graph.planBatch(2)], [1, 16]);
+    assert.deepEqual([graph.planBatch(1), graph.planBatch(2)], [1, 64]);
     const add = t.mock.method(Index.prototype, "add").mock;
     // A search does not find a vector that was inserted in the opposite direction.
     add.mockImplementationOnce(function (this: Index, inserted, batch, threads) {
       const misplaced = (batch as Float32Array[]).map((each, at) => (at === 0 ? each.map((value) => -value) : each));
       this.add(inserted, misplaced, threads);
     });
-    graph.add(keys.slice(1_100), (key) => Float32Array.from(vectors[key - 1] ?? []));
+    graph.add(keys.slice(1_100), (key) => Float32Array.from(vectors[key - 1] ?? []), 2);
     assert.deepEqual([graph.entries, graph.size, graph.watermark], [1_113, 1_116, 1_116]);
     const [nearest] = await graph.search(Float32Array.from(vectors[1_100] ?? []), 64, 1, 1);
     assert.equal(nearest?.key, 1_101);

@@ -32,7 +32,10 @@ const probeWidths = { usual: 8, outscored: 256 };
 const probedShare = 0.25;
 
 /** usearch starts its threads for each call, and the call lasts as long as the slowest. */
-const insertsPerThread = 8;
+const insertsPerThread = { min: 8, max: 32 };
+
+/** Searches wait for a call, so it gets more than the minimum only within this sum of dimension × `efConstruction`. */
+const workPerThread = 2 ** 19;
 
 /** In a smaller graph, searches are cheap and parallel inserts often meet. */
 const smallGraph = 1_000;
@@ -118,19 +121,22 @@ export class Graph {
 
   /** Returns how many vectors to add in one call. Searches wait for it. */
   planBatch(threads: number): number {
-    const size = Math.min(threads, maxThreads) * insertsPerThread;
+    const affordable = Math.floor(workPerThread / (this.#collection.dimension * this.shape.efConstruction));
+    const perThread = Math.max(insertsPerThread.min, Math.min(insertsPerThread.max, affordable));
+    const size = Math.min(threads, maxThreads) * perThread;
     // The reuse of a slot relinks it, which is not safe in parallel, and growing must reserve all search contexts.
     const isSafe = !this.hasFreeSlot && this.entries + size < this.#index.capacity();
-    return size > insertsPerThread && isSafe && this.entries >= smallGraph ? size : 1;
+    return size > perThread && isSafe && this.entries >= smallGraph ? size : 1;
   }
 
   /** @param keys at most {@link planBatch} of those that follow the watermark or are unplaced */
-  add(keys: readonly number[], readVector: VectorReader): void {
+  add(keys: readonly number[], readVector: VectorReader, threads = 1): void {
     let rest = keys.flatMap((key): Insert[] => {
       const stored = readVector(key);
       return stored === null ? [] : [{ key, vector: prepareVector(stored, this.#collection.distance) }];
     });
-    if (rest.length > insertsPerThread) rest = this.#addInParallel(rest, Math.ceil(rest.length / insertsPerThread));
+    const used = Math.min(threads, maxThreads, Math.ceil(rest.length / insertsPerThread.min));
+    if (used > 1) rest = this.#addInParallel(rest, used);
     for (const { key, vector } of rest) {
       const isProbed =
         this.#hasDuplicates || keys.length > 1 || this.entries < smallGraph || Math.random() < probedShare;
@@ -155,7 +161,7 @@ export class Graph {
       const isRival = (distance: number): boolean =>
         this.#mayBeDuplicate(distance, length) || this.#outscores(distance, length);
       if (neighbors[at]?.distances.some(isRival) === true) return false;
-      return !inserts.slice(0, at).some((other) => measureEuclidean(vector, other.vector) <= this.#tolerance * length);
+      return !inserts.slice(0, at).some((other) => isWithin(vector, other.vector, this.#tolerance * length));
     });
     if (distinct.length < threads) return [...inserts];
     const vectors = distinct.map(({ vector }) => vector);
@@ -290,6 +296,15 @@ function selectKinds(shape: GraphShape, distance: Distance): { metric: MetricKin
     metric: isEuclidean ? MetricKind.L2sq : MetricKind.IP,
     quantization: shape.bfloat16 ? ScalarKind.BF16 : ScalarKind.F32,
   };
+}
+
+/** Stops at the first dimensions for most pairs, which matters because a batch compares all of its pairs. */
+function isWithin(left: Float32Array, right: Float32Array, radius: number): boolean {
+  let remaining = radius ** 2;
+  for (let at = 0; at < left.length && remaining >= 0; at += 1) {
+    remaining -= ((left[at] as number) - (right[at] as number)) ** 2;
+  }
+  return remaining >= 0;
 }
 
 function toNeighbors({ keys, distances }: Matches, keep: number): Neighbor[] {
