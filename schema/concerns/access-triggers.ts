@@ -67,17 +67,17 @@ export const keyRevoked: Trigger = entryRemoved("revoked", {
 
 /** A confined key cannot use the status and admin routes, or the key-value store unless it lists prefixes. */
 function isConfined(key: unknown): boolean {
-  return (valueAt(key, ["collections"]) ?? valueAt(key, ["filter"])) !== undefined;
+  return ["collections", "filter", "writeFilter"].some((option) => valueAt(key, [option]) !== undefined);
 }
 
 export const keyConfined: Trigger = onlyIf(
-  "the key has neither `collections` nor `filter`",
+  "the key has neither `collections` nor a filter",
   ({ parents }) => !isConfined(parents[0]),
   introduced,
 );
 
 export const keyUnconfined: Trigger = when(
-  "removed, so that the key has neither `collections` nor `filter`",
+  "removed, so that the key has neither `collections` nor a filter",
   ({ parents }) => !isConfined(parents[1]),
 );
 

@@ -255,7 +255,7 @@ const apiKey = section(
       ],
       example: ["team-a/*"],
     }),
-    // These two have no default, so that a config without them stays valid for older releases.
+    // These three have no default, so that a config without them stays valid for older releases.
     collections: option(z.array(collectionPattern()).min(1).max(256).optional(), {
       description:
         "Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store.",
@@ -273,6 +273,17 @@ const apiKey = section(
       apply: "hot",
       impact: [
         locksOut(assigned, "clients that use other documents"),
+        weakens(replaced, "the isolation of documents"),
+        ...confinement,
+      ],
+      example: { tenant: "acme" },
+    }),
+    writeFilter: option(z.record(z.string(), z.unknown()).optional(), {
+      description:
+        "A metadata filter for the documents that the API key writes and deletes (system grape), so that it can read more than it can change. If unset, filter applies. It closes the same routes as filter.",
+      apply: "hot",
+      impact: [
+        locksOut(assigned, "clients that change other documents"),
         weakens(replaced, "the isolation of documents"),
         ...confinement,
       ],

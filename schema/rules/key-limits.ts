@@ -9,8 +9,8 @@ type ApiKey = SharedConfig["security"]["apiKeys"][number];
 
 const exampleKey = { key: "T6b1uJ0aVq8Zc3Xe", name: "Builder", permissions: ["worker"] };
 
-function limitsDocuments({ collections, filter }: ApiKey): boolean {
-  return collections !== undefined || filter !== undefined;
+function limitsDocuments({ collections, filter, writeFilter }: ApiKey): boolean {
+  return (collections ?? filter ?? writeFilter) !== undefined;
 }
 
 /** Returns the key's options that apply only to requests for data. Admin routes check the others regardless. */
@@ -24,6 +24,7 @@ function listLimits(key: ApiKey): string[] {
     repositories: key.repositories.length > 0,
     collections: key.collections !== undefined,
     filter: key.filter !== undefined,
+    write_filter: key.writeFilter !== undefined,
   };
   return Object.entries(isSet).flatMap(([name, set]) => (set ? [name] : []));
 }
@@ -52,16 +53,13 @@ export const keyLimitRules: readonly Rule<SharedConfig>[] = [
       "The filter of an API key must be a valid metadata filter with at least one condition, and without null.",
     reads: ["security.apiKeys"],
     check: ({ security: { apiKeys } }) =>
-      checkEach("security.apiKeys", apiKeys, (key) => {
-        const error = findFilterError(key);
-        return (
-          error !== undefined && {
-            path: "filter",
-            message: `${error.field} ${error.message}`,
-            want: "a metadata filter, for example { tenant: acme }",
-          }
-        );
-      }),
+      checkEach("security.apiKeys", apiKeys, (key) =>
+        (["filter", "writeFilter"] as const).flatMap((path) => {
+          const error = findFilterError(key[path]);
+          const want = "a metadata filter, for example { tenant: acme }";
+          return error === undefined ? [] : { path, message: `${error.field} ${error.message}`, want };
+        }),
+      ),
     counterexample: {
       security: { auth: { enabled: true }, api_keys: [{ ...exampleKey, filter: { tenant: { $like: "a" } } }] },
     },

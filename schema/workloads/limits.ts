@@ -23,6 +23,8 @@ export interface AccessScope {
   collections: readonly string[];
   /** Applies to every document. */
   filter: Filter | null;
+  /** Narrows `filter` for writes. */
+  writeFilter: Filter | null;
 }
 
 export const defaultScope: AccessScope = {
@@ -33,11 +35,11 @@ export const defaultScope: AccessScope = {
   repositories: [],
   collections: [],
   filter: null,
+  writeFilter: null,
 };
 
 export function getAccessScope(key: ApiKey): AccessScope {
   const { inference, taskTypes, keyValuePrefixes, repositories, collections = [] } = key;
-  const filter = key.filter === undefined ? null : compileKeyFilter(key.filter);
   return {
     models: inference.models,
     priority: inference.priority,
@@ -45,16 +47,17 @@ export function getAccessScope(key: ApiKey): AccessScope {
     keyValuePrefixes,
     repositories,
     collections,
-    filter,
+    filter: key.filter === undefined ? null : compileKeyFilter(key.filter),
+    writeFilter: key.writeFilter === undefined ? null : compileKeyFilter(key.writeFilter),
   };
 }
 
 /** Whether the credential has only the access that its scope names. The other limits leave open what they do not name. */
-export function isConfined({ collections, filter }: AccessScope): boolean {
-  return collections.length > 0 || filter !== null;
+export function isConfined({ collections, filter, writeFilter }: AccessScope): boolean {
+  return collections.length > 0 || (filter ?? writeFilter) !== null;
 }
 
-export function findFilterError({ filter }: ApiKey): FilterError | undefined {
+export function findFilterError(filter: ApiKey["filter"]): FilterError | undefined {
   try {
     if (filter !== undefined) compileKeyFilter(filter);
     return undefined;

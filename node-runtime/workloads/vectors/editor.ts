@@ -1,4 +1,5 @@
 /** Updates the metadata of existing documents, and deletes documents. */
+import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { Quota } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Compare, Operation, TxnResult } from "../../store/store.ts";
@@ -109,7 +110,8 @@ export class Editor {
     signal: AbortSignal,
     change: (id: string, document: CurrentDocument) => string | null,
   ): Edit {
-    const filter = "filter" in selection ? selection.filter : null;
+    // A filter selects among the documents that the key may change.
+    const filter = "filter" in selection ? allOf([selection.filter, scope?.writeFilter ?? null]) : null;
     return {
       collection,
       signal,

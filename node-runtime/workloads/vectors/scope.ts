@@ -6,7 +6,7 @@ import { matchesFilter } from "./match-filter.ts";
 import type { Filter } from "./types.ts";
 
 /** Null if the request needed no credential. */
-export type Scope = Pick<AccessScope, "collections" | "filter"> | null;
+export type Scope = Pick<AccessScope, "collections" | "filter" | "writeFilter"> | null;
 
 type Metadata = Readonly<Record<string, unknown>>;
 
@@ -32,7 +32,7 @@ export function requireName(scope: Scope, name: string, target = name): void {
 }
 
 export function hasFilter(scope: Scope): boolean {
-  return scope !== null && scope.filter !== null;
+  return scope !== null && (scope.filter ?? scope.writeFilter) !== null;
 }
 
 /** @throws ApiProblem `forbidden` if the key has a filter, because the action would affect other tenants */
@@ -51,7 +51,8 @@ export function mayRead(scope: Scope, metadata: Metadata): boolean {
 
 /** All values must match. Otherwise a tenant could put a document into the results of another with `tenant: [own, other]`. */
 export function mayWrite(scope: Scope, metadata: Metadata): boolean {
-  return matchesFilter(scope?.filter ?? null, metadata, "every");
+  return mayRead(scope, metadata) && matchesFilter(scope?.writeFilter ?? scope?.filter ?? null, metadata, "every");
 }
 
-export const outsideFilter = "must match the filter of this API key, with every value of a field";
+export const outsideFilter =
+  "must match the filter of this API key, and its write_filter if it has one, with every value of a field";
