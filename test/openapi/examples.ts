@@ -134,7 +134,7 @@ export async function prepareVectors(send: Send): Promise<Examples> {
   const document = (id: string) => ({ id, vector, content: `text of ${id}`, metadata: { id } });
   const documents = ["read", "deleted-1", "deleted-2", "deleted-3"].map(document);
   await send("POST", "/api/v1/documents/batch", { documents });
-  for (const name of ["read", "deleted"]) await send("POST", "/api/v1/collections", { name });
+  for (const name of ["read", "deleted", "renamed"]) await send("POST", "/api/v1/collections", { name });
   const header = { format: 1, collection: { dimension: vector.length, distance: "cosine", embedding_model: null } };
   const file = [header, document("imported"), { end: { documents: 1 } }].map((line) => JSON.stringify(line)).join("\n");
   return {
@@ -145,6 +145,7 @@ export async function prepareVectors(send: Send): Promise<Examples> {
     "POST /api/v1/documents/count": { body: { filter: { id: "read" } } },
     "POST /api/v1/documents/update": { body: { ids: ["read"], set: { seen: true } } },
     "POST /api/v1/collections": { body: { name: "created", dimension: 3 } },
+    "POST /api/v1/collections/{name}/rename": { name: "renamed", body: { to: "new-name" } },
     "GET /api/v1/collections/{name}": { name: "read" },
     "DELETE /api/v1/collections/{name}": { name: "deleted" },
     "GET /api/v1/documents": { filter: '{"id":"read"}' },

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { QdrantVectorStore } from "@langchain/qdrant";
 import { VectorClient } from "../../node-runtime/workloads/vectors/testing/client.ts";
 import { readSteps } from "../support/markdown.ts";
 import { batchOf, dimension, documentOf } from "../vectors/grape-cluster.ts";
@@ -27,7 +29,17 @@ test("one collection is restored from a clone, and the others keep their later w
   const clone = cleanup.use(await stack.initClone());
   await clone.edit({ restore: { from, revision }, security: undefined });
   const steps = readSteps("docs/restore.md").filter(({ heading }) => heading === "Restore one Grape collection");
-  await stack.shell(steps.map(({ commands }) => commands).join(""));
+  // LangChain.js creates its collection again, and lists the collections before each search.
+  const embed = () => Promise.resolve(documentOf(7).vector);
+  const embeddings = { embedQuery: embed, embedDocuments: () => Promise.resolve([]) };
+  const langChain = new QdrantVectorStore(embeddings, { url: stack.first.url, apiKey, collectionName: "docs" });
+  const procedure = { isRunning: true };
+  const search = async (): Promise<void> => {
+    for (; procedure.isRunning; await delay(100)) await langChain.similaritySearch("", 1);
+  };
+  const restore = stack.shell(steps.map(({ commands }) => commands).join(""));
+  await Promise.all([search(), restore.finally(() => (procedure.isRunning = false))]);
+  assert.equal((await langChain.similaritySearch("", 1)).length, 1);
 
   assert.deepEqual((await list())["documents"], before["documents"]);
   assert.deepEqual(await client.searchIds({ collection: "docs", vector: documentOf(7).vector, top_k: 1 }), ["d7"]);

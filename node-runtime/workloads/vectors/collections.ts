@@ -1,7 +1,7 @@
-/** Creates, resolves and deletes collections in the store. */
+/** Creates, resolves, renames and deletes collections in the store. */
 import { randomBytes } from "node:crypto";
 import { Mutex } from "../../common/mutex.ts";
-import type { Compare, Consistency } from "../../store/store.ts";
+import type { Compare, Consistency, Entry, Operation } from "../../store/store.ts";
 import type { VectorContext } from "./context.ts";
 import type { IndexedCollection } from "./engine.ts";
 import {
@@ -11,10 +11,11 @@ import {
   decodeAliases,
   decodeCollection,
   droppedPrefix,
+  encodeAliases,
   encodeCollection,
 } from "./layout.ts";
 import { collectionDeleted, collectionExists, collectionNotFound, invalidBody, vectorProblem } from "./problems.ts";
-import { requireName, requireNoFilter, type Scope } from "./scope.ts";
+import { allowsName, requireName, requireNoFilter, type Scope } from "./scope.ts";
 import type { Collection, Distance } from "./types.ts";
 
 /** The collection of requests that name none. The first valid write creates it. */
@@ -29,7 +30,7 @@ export interface CollectionRequest {
 }
 
 export interface StoredCollection extends Collection {
-  /** True in a transaction only while this collection exists. */
+  /** True in a transaction only while this collection exists under this name. */
   readonly exists: Compare;
 }
 
@@ -92,7 +93,7 @@ export class Collections {
   /** Neither follows aliases nor checks a scope. */
   async get(name: string, consistency: Consistency = "linearizable"): Promise<StoredCollection | undefined> {
     const entry = await this.#deps.store.get(collectionKey(name), { consistency });
-    return entry === null ? undefined : { ...decodeCollection(entry), exists: createdAt(name, entry.createRevision) };
+    return entry === null ? undefined : toStoredCollection(entry);
   }
 
   async #find(scope: Scope, name: string, consistency?: Consistency): Promise<StoredCollection | undefined> {
@@ -101,7 +102,8 @@ export class Collections {
     // The alias may be switched, and its previous collection deleted, between the two reads.
     for (let missing: string | undefined; found === undefined;) {
       const target = (await this.readAliases(consistency)).targets.get(name);
-      if (target === undefined) return undefined;
+      // A rename may have turned the alias into a collection.
+      if (target === undefined) return this.get(name, consistency);
       if (target === missing) throw collectionNotFound(name);
       requireName(scope, name, target);
       found = await this.get(target, consistency);
@@ -153,27 +155,66 @@ export class Collections {
         await capacity.admitCollection(entries.length);
         const result = await store.txn({
           compare: [noCollection(collection.name), unchanged],
-          then: [{ operation: "put", key, value: encodeCollection(collection) }],
+          then: [putCollection(collection)],
         });
         if (result.succeeded) return result.revision;
       }
     });
     if (revision === undefined) return undefined;
     await barrier.acknowledge(revision);
-    return { ...collection, exists: createdAt(collection.name, revision) };
+    return { ...collection, exists: storedAt(collection.name, revision) };
   }
 
   /** Makes an imported collection usable. The caller must acknowledge the returned revision. */
   async completeImport({ isImporting: _, exists, ...collection }: StoredCollection): Promise<number> {
     const { succeeded, revision } = await this.#deps.store.txn({
       compare: [exists],
-      then: [{ operation: "put", key: collectionKey(collection.name), value: encodeCollection(collection) }],
+      then: [putCollection(collection)],
     });
     if (!succeeded) throw collectionDeleted(collection.name);
     return revision;
   }
 
-  async delete(scope: Scope, name: string): Promise<void> {
+  /**
+   * Renames a collection atomically, and deletes nothing. Its aliases follow it, and those of the new name keep that name.
+   * @param existingTo the name that a collection called `to` gets
+   */
+  async rename(scope: Scope, name: string, to: string, existingTo?: string): Promise<void> {
+    const { store, barrier } = this.#deps;
+    requireNoFilter(scope, "rename collections");
+    const names = existingTo === undefined ? [name, to] : [name, to, existingTo];
+    for (const each of names) requireName(scope, each);
+    if (new Set(names).size < names.length) throw invalidBody("to", "the names must all be different");
+    for (;;) {
+      const { targets, unchanged } = await this.readAliases();
+      for (const each of names) requireName(scope, each, targets.get(each));
+      const found = await Promise.all(names.map((each) => this.get(each)));
+      const [source, existing, occupant] = found;
+      if (source === undefined) throw collectionNotFound(name);
+      for (const each of [source, existing]) if (each !== undefined) requireUsable(each.name, each);
+      if ((targets.get(to) ?? name) !== name) throw collectionExists(to, "remove the alias with POST /api/v1/aliases");
+      // In this order, no collection has two names for a member that applies the events one by one.
+      const then: Operation[] = [
+        { operation: "delete", key: collectionKey(name) },
+        putCollection({ ...source, name: to }),
+      ];
+      if (existing !== undefined) {
+        if (existingTo === undefined) throw collectionExists(to, "set rename_existing_to");
+        if (occupant !== undefined || targets.has(existingTo))
+          throw collectionExists(existingTo, "choose another name");
+        then.push(putCollection({ ...existing, name: existingTo }));
+      }
+      const aliases = new Map([...targets].map(([alias, target]) => [alias, target === name ? to : target]));
+      aliases.delete(to);
+      then.push({ operation: "put", key: aliasesKey, value: encodeAliases(aliases) });
+      const compare = [unchanged, ...names.map((each, at) => found[at]?.exists ?? noCollection(each))];
+      const { succeeded, revision } = await store.txn({ compare, then });
+      if (succeeded) return barrier.acknowledge(revision);
+    }
+  }
+
+  /** @param removesAliases those that the scope allows, instead of rejecting the request */
+  async delete(scope: Scope, name: string, { removesAliases = false } = {}): Promise<void> {
     requireNoFilter(scope, "delete collections");
     const collection = await this.#find(scope, name);
     if (collection === undefined) throw collectionNotFound(name);
@@ -184,19 +225,21 @@ export class Collections {
         `${name} is an alias of ${collection.name}; remove it with POST /api/v1/aliases`,
       );
     }
-    if (!(await this.drop(collection))) throw collectionNotFound(name);
+    if (!(await this.drop(collection, (alias) => removesAliases && allowsName(scope, alias))))
+      throw collectionNotFound(name);
   }
 
   /**
    * The documents become unreachable at once, and are removed in the background. The caller has checked the scope.
    * @returns false if the collection is already gone
    */
-  async drop({ name, uid }: Collection): Promise<boolean> {
+  async drop({ name, uid }: Collection, mayRemove: (alias: string) => boolean = () => false): Promise<boolean> {
     const { store, barrier } = this.#deps;
     for (;;) {
       const [current, { targets, unchanged }] = await Promise.all([this.get(name), this.readAliases()]);
       if (current?.uid !== uid) return false;
-      if (new Set(targets.values()).has(name)) {
+      const aliases = new Map([...targets].filter(([alias, target]) => target !== name || !mayRemove(alias)));
+      if (new Set(aliases.values()).has(name)) {
         throw vectorProblem(
           "collection-aliased",
           `an alias points to collection ${name}; switch or remove it first with POST /api/v1/aliases`,
@@ -207,6 +250,7 @@ export class Collections {
         then: [
           { operation: "delete", key: collectionKey(name) },
           { operation: "put", key: droppedPrefix + uid, value: "" },
+          { operation: "put", key: aliasesKey, value: encodeAliases(aliases) },
         ],
       });
       if (!succeeded) continue;
@@ -216,9 +260,18 @@ export class Collections {
   }
 }
 
+export function toStoredCollection(entry: Entry): StoredCollection {
+  const collection = decodeCollection(entry);
+  return { ...collection, exists: storedAt(collection.name, entry.modRevision) };
+}
+
 /** True in a transaction only while no collection has the name. */
 export function noCollection(name: string): Compare {
-  return createdAt(name, 0);
+  return storedAt(name, 0);
+}
+
+function putCollection(collection: Collection): Operation {
+  return { operation: "put", key: collectionKey(collection.name), value: encodeCollection(collection) };
 }
 
 function requireUsable(name: string, collection: Collection | undefined): void {
@@ -228,6 +281,6 @@ function requireUsable(name: string, collection: Collection | undefined): void {
   throw vectorProblem("collection-incomplete", `the import of collection ${name} has not finished; ${fix}`);
 }
 
-function createdAt(name: string, revision: number): Compare {
-  return { key: collectionKey(name), target: "createRevision", operator: "=", value: revision };
+function storedAt(name: string, revision: number): Compare {
+  return { key: collectionKey(name), target: "modRevision", operator: "=", value: revision };
 }

@@ -3,9 +3,9 @@ import { ApiProblem } from "../../http/problem.ts";
 import { parseReference } from "../../store/offloaded-store.ts";
 import type { Compare, Operation, TxnResult } from "../../store/store.ts";
 import { toChunks } from "./chunks.ts";
-import type { StoredCollection } from "./collections.ts";
+import { type StoredCollection, toStoredCollection } from "./collections.ts";
 import type { VectorContext } from "./context.ts";
-import { collectionKey, decodeDocument, documentKey } from "./layout.ts";
+import { collectionsPrefix, decodeDocument, documentKey } from "./layout.ts";
 import { collectionDeleted } from "./problems.ts";
 import { hasFilter, restrictFilter, type Scope } from "./scope.ts";
 import type { Collection, Filter } from "./types.ts";
@@ -94,8 +94,11 @@ export class DocumentStore {
   ): AsyncGenerator<Commit, void> {
     for (const chunk of this.#split(collection, changes)) {
       signal?.throwIfAborted();
-      const result = await this.#commit(collection, chunk);
-      if (!result.succeeded) throw collectionDeleted(collection.name);
+      let result = await this.#commit(collection, chunk);
+      while (!result.succeeded) {
+        collection = await this.requireExists(collection);
+        result = await this.#commit(collection, chunk);
+      }
       yield { ids: chunk.map(({ id }) => id), result };
     }
   }
@@ -122,7 +125,7 @@ export class DocumentStore {
           yield { ids: chunkIds, result };
           continue;
         }
-        await this.requireExists(collection);
+        collection = await this.requireExists(collection);
         if (conflicts === maxConflicts) {
           throw new ApiProblem(
             "conflict",
@@ -137,10 +140,15 @@ export class DocumentStore {
     }
   }
 
-  /** @throws ApiProblem if the collection was deleted, because reads may then have missed documents */
-  async requireExists({ name, exists }: StoredCollection): Promise<void> {
-    const entry = await this.#deps.store.get(collectionKey(name));
-    if (entry?.createRevision !== exists.value) throw collectionDeleted(name);
+  /**
+   * Returns the collection under its current name, so that a request finishes in it after a rename.
+   * @throws ApiProblem if it was deleted, because reads may then have missed documents
+   */
+  async requireExists({ name, uid }: Collection): Promise<StoredCollection> {
+    const { entries } = await this.#deps.store.range({ prefix: collectionsPrefix });
+    const current = entries.map(toStoredCollection).find((each) => each.uid === uid);
+    if (current === undefined) throw collectionDeleted(name);
+    return current;
   }
 
   #commit({ uid, exists }: StoredCollection, changes: readonly Change[]): Promise<TxnResult> {

@@ -52,10 +52,11 @@ export class Monitor {
         this.#deps.log.info({ collection: event.collection }, "rebuilt the graph of a collection");
       }
     }
-    // The index does not update its copy of a definition when an import ends.
+    // The index does not update its copy of a definition after a rename or an import.
+    const byUid = new Map(Array.from(engine.collections.values(), ({ collection }) => [collection.uid, collection]));
     const current = collections.flatMap((stats) => {
-      const collection = engine.collections.get(stats.collection.name)?.collection;
-      return collection?.uid === stats.collection.uid ? [{ ...stats, collection }] : [];
+      const collection = byUid.get(stats.collection.uid);
+      return collection === undefined ? [] : [{ ...stats, collection }];
     });
     const sorted = current.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
     this.#collections = sorted;

@@ -19,8 +19,9 @@ export function collectionNotFound(name: string): ApiProblem {
   return vectorProblem("collection-not-found", detail);
 }
 
-export function collectionExists(name: string): ApiProblem {
-  return vectorProblem("collection-exists", `a collection or alias named ${JSON.stringify(name)} already exists`);
+export function collectionExists(name: string, fix?: string): ApiProblem {
+  const detail = `a collection or alias named ${JSON.stringify(name)} already exists`;
+  return vectorProblem("collection-exists", fix === undefined ? detail : `${detail}; ${fix}`);
 }
 
 export function collectionDeleted(name: string): ApiProblem {

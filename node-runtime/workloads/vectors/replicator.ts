@@ -38,6 +38,8 @@ export class Replicator {
   readonly index: WorkerClient<LocalIndex>;
   readonly #store: Pick<Store, "range">;
   readonly #onDropped: () => void;
+  /** Of the collections in the index. Its own copy of a definition may be from before a rename or the end of an import. */
+  readonly #uids = new Set<string>();
 
   /** @param onDropped called when a deleted collection needs cleanup */
   constructor(store: Pick<Store, "range">, index: WorkerClient<LocalIndex>, onDropped: () => void) {
@@ -47,7 +49,7 @@ export class Replicator {
   }
 
   async open(): Promise<void> {
-    for (const collection of await this.index.call("open")) this.#register(collection);
+    for (const { uid } of await this.index.call("open")) this.#uids.add(uid);
   }
 
   /**
@@ -62,8 +64,7 @@ export class Replicator {
       end: getPrefixEnd(collectionsPrefix) ?? "",
     });
     const stored = entries.filter(({ key }) => key.startsWith(collectionsPrefix)).map(decodeCollection);
-    const uids = new Set(stored.map(({ uid }) => uid));
-    for (const [name, { collection }] of this.collections) if (!uids.has(collection.uid)) await this.#drop(name);
+    await this.#keepOnly(stored);
     const result = { checked: 0, repaired: 0, revision };
     const onPage = createProgressCounter("documents indexed");
     for (const collection of stored) {
@@ -77,25 +78,22 @@ export class Replicator {
 
   async apply(events: readonly WatchEvent[], signal: AbortSignal): Promise<void> {
     const pending = new Map<string, DocumentChange[]>();
+    // A rename changes several keys at once.
+    const changed = new Map<string, Collection | undefined>();
     for (const event of events) {
       const { key, modRevision: revision } = event.type === "put" ? event.entry : event;
+      if (changed.size > 0 && !key.startsWith(collectionsPrefix))
+        await this.#applyDefinitions(changed, pending, signal);
       if (key.startsWith(documentsPrefix)) {
         const { uid, id } = parseDocumentKey(key);
         const changes = pending.get(uid) ?? [];
         changes.push({ id, value: event.type === "put" ? event.entry.value : null, revision });
         pending.set(uid, changes);
       } else if (key.startsWith(collectionsPrefix)) {
-        const name = key.slice(collectionsPrefix.length);
-        const created = event.type === "put" ? decodeCollection(event.entry) : undefined;
-        if (created !== undefined && created.uid === this.collections.get(name)?.collection.uid) {
-          // An import has ended.
-          await this.#flush(pending, signal);
-          this.#register(created);
-          continue;
-        }
-        await this.#drop(name);
-        // A standby that copies the primary's keys may receive the documents before their collection.
-        if (created !== undefined) await this.#copy(created, "digest", signal);
+        changed.set(
+          key.slice(collectionsPrefix.length),
+          event.type === "put" ? decodeCollection(event.entry) : undefined,
+        );
       } else if (key === aliasesKey) {
         // An alias must not lead to a collection that lacks earlier writes.
         await this.#flush(pending, signal);
@@ -104,7 +102,37 @@ export class Replicator {
         this.#onDropped();
       }
     }
+    if (changed.size > 0) await this.#applyDefinitions(changed, pending, signal);
     await this.#flush(pending, signal);
+  }
+
+  /** @param changed by name, and undefined if it is deleted; it is emptied */
+  async #applyDefinitions(
+    changed: Map<string, Collection | undefined>,
+    pending: Map<string, DocumentChange[]>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    // A name must not lead to a collection that lacks earlier writes.
+    await this.#flush(pending, signal);
+    const kept = [...this.collections].flatMap(([name, { collection }]) => (changed.has(name) ? [] : collection));
+    const stored = [...changed.values()].filter((collection) => collection !== undefined);
+    changed.clear();
+    await this.#keepOnly([...kept, ...stored]);
+    // A standby that copies the primary's keys may receive the documents before their collection.
+    for (const collection of stored)
+      if (!this.#uids.has(collection.uid)) await this.#copy(collection, "digest", signal);
+  }
+
+  /** Switches all names at once, and then drops the other collections from the index. */
+  async #keepOnly(stored: readonly Collection[]): Promise<void> {
+    this.collections.clear();
+    for (const collection of stored) if (this.#uids.has(collection.uid)) this.#register(collection);
+    const wanted = new Set(stored.map(({ uid }) => uid));
+    for (const uid of [...this.#uids].filter((each) => !wanted.has(each))) {
+      await this.index.call("dropCollection", uid);
+      this.#uids.delete(uid);
+      this.totals = await this.index.call("totals");
+    }
   }
 
   /** @param pending by UID; it is emptied */
@@ -128,8 +156,9 @@ export class Replicator {
     signal: AbortSignal,
     onPage?: (documents: number) => void,
   ): Promise<ReconcileResult> {
-    if (!this.collections.has(collection.name)) {
+    if (!this.#uids.has(collection.uid)) {
       await this.index.call("addCollection", collection);
+      this.#uids.add(collection.uid);
       this.#register(collection);
     }
     const prefix = documentKey(collection.uid);
@@ -154,7 +183,7 @@ export class Replicator {
       onPage?.(documents.length);
     }
     result.repaired += await comparing;
-    // The index's own copy of the definition may be from before the end of an import.
+    // The new version invalidates the results that were cached meanwhile.
     this.#register(collection);
     this.totals = await this.index.call("totals");
     return result;
@@ -162,13 +191,5 @@ export class Replicator {
 
   #register(collection: Collection): void {
     this.collections.set(collection.name, { collection, version: (lastVersion += 1) });
-  }
-
-  async #drop(name: string): Promise<void> {
-    const indexed = this.collections.get(name);
-    if (indexed === undefined) return;
-    await this.index.call("dropCollection", indexed.collection.uid);
-    this.collections.delete(name);
-    this.totals = await this.index.call("totals");
   }
 }

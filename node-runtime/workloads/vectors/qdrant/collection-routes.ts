@@ -133,7 +133,7 @@ export function collectionRoutes(app: FastifyInstance, { collections, reader, se
   app.delete(collectionPath, options, async (request, reply) => {
     const { scope, name } = http.toReadRequest(request);
     try {
-      await collections.delete(scope, name);
+      await collections.delete(scope, name, { removesAliases: true });
     } catch (error) {
       if (error instanceof ApiProblem && error.code === "collection-not-found") return http.sendResult(reply, false);
       throw error;

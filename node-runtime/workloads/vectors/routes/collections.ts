@@ -1,4 +1,4 @@
-/** Routes that create, list, read and delete collections. */
+/** Routes that create, list, read, rename and delete collections. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
@@ -21,6 +21,11 @@ const createBody = z.strictObject({
     .optional(),
   distance: distance.describe("Default: vectors.distance").optional(),
   embed: z.boolean().describe("Whether the node embeds text. Default: true if vectors.embedding is set").optional(),
+});
+
+const renameBody = z.strictObject({
+  to: collectionName,
+  rename_existing_to: collectionName.describe("If a collection is called `to`, it gets this name").optional(),
 });
 
 export const collectionResponse = z.object({
@@ -89,6 +94,24 @@ export function collectionRoutes(parent: FastifyInstance, { collections, reader 
       },
     },
     ({ params: { name }, query, holderLimits }) => reader.getCollection(holderLimits, name, query.consistency),
+  );
+  app.post(
+    `${base}/:name/rename`,
+    {
+      config: { destructive: true },
+      schema: {
+        tags,
+        summary: "Rename a collection, or swap it for another one atomically",
+        description: "Nothing is deleted. Requests that are running finish in the collection where they started.",
+        params,
+        body: renameBody,
+        response: { 200: z.object({ name: z.string() }), ...problemResponses(400, 404, 409, 503) },
+      },
+    },
+    async ({ params: { name }, body, holderLimits }) => {
+      await collections.rename(holderLimits, name, body.to, body.rename_existing_to);
+      return { name: body.to };
+    },
   );
   app.delete(
     `${base}/:name`,

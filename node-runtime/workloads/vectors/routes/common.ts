@@ -19,7 +19,7 @@ import type { WriteAdmission } from "./write-admission.ts";
 
 /** The routes get no store and no engine, because only the services enforce the limits of API keys. */
 export interface VectorRouteDeps extends Pick<VectorContext, "settings"> {
-  readonly collections: Pick<Collections, "create" | "delete">;
+  readonly collections: Pick<Collections, "create" | "rename" | "delete">;
   readonly aliases: Aliases;
   readonly writer: Pick<Writer, "upsert">;
   readonly editor: Editor;

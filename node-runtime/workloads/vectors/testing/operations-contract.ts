@@ -25,6 +25,7 @@ export function testOperations(start: StartEngine): void {
     await t.test("a range compares dates as instants", () => testDates(client));
     await t.test("an alias switches atomically, and works like its collection", () => testAliases(client));
     await t.test("concurrent requests leave no alias that collides or dangles", () => testAliasRaces(client));
+    await t.test("a rename swaps collections atomically, and fails no running request", () => testRename(client));
     await t.test("an import of an export has the same documents", () => testRoundTrip(client));
     await t.test("a bad import names the line and leaves no collection", () => testBadImports(client));
     await t.test("a collection is unusable while it is imported", () => testRunningImport(client));
@@ -110,6 +111,47 @@ async function testAliasRaces(client: VectorClient): Promise<void> {
     const [aliased, created, pointed, deleted] = responses.map(({ status }) => status < 300);
     assert.deepEqual([aliased, pointed], [!created, !deleted]);
   }
+}
+
+async function testRename(client: VectorClient): Promise<void> {
+  for (const name of ["notes", "notes-restored"]) await load(client, name, [{ id: name, content: "x" }]);
+  await client.post("aliases", { aliases: { "to-name": "notes", "to-copy": "notes-restored" } });
+  const rename = (name: string, body: object) => client.send("POST", `collections/${name}/rename`, body);
+  assertProblem(await rename("notes-restored", { to: "notes" }), "collection-exists", /rename_existing_to/);
+  assertProblem(await rename("notes-restored", { to: "notes", rename_existing_to: "green" }), "collection-exists");
+  assertProblem(await rename("notes-restored", { to: "to-name" }), "collection-exists", /remove the alias/);
+  assertProblem(await rename("missing", { to: "notes", rename_existing_to: "other" }), "collection-not-found");
+
+  const written: string[] = [];
+  const state = { isRenamed: false };
+  const keepWriting = async (writer: number): Promise<void> => {
+    for (let count = 0; !state.isRenamed; count += 1) {
+      const id = `${writer}-${count}`;
+      await client.post("documents", { collection: "notes", id, content: "y" });
+      written.push(id);
+      assert.equal((await client.searchIds({ collection: "to-copy", query: "x" })).length, 1);
+      assert.equal((await client.searchIds({ collection: "notes", query: "x" })).length, 1);
+    }
+  };
+  const swap = async (): Promise<void> => {
+    await client
+      .post("collections/notes-restored/rename", { to: "notes", rename_existing_to: "notes-before" })
+      .finally(() => (state.isRenamed = true));
+  };
+  await Promise.all([...[1, 2, 3, 4].map(keepWriting), swap()]);
+  for (const collection of ["notes", "to-name", "to-copy"])
+    assert.deepEqual(await client.searchIds({ collection, query: "x" }), ["notes-restored"]);
+  assert.deepEqual(await client.searchIds({ collection: "notes-before", query: "x" }), ["notes"]);
+  const kept = await Promise.all(["notes", "notes-before"].map((collection) => client.listIds({ collection })));
+  assert.deepEqual(kept.flat().sort(), [...written, "notes", "notes-restored"].sort());
+
+  await client.post("collections/notes/rename", { to: "to-name" });
+  const { collections } = (await client.send("GET", "collections")).body as { collections: { name: string }[] };
+  assert.deepEqual(
+    collections.map(({ name }) => name).filter((name) => /^(notes|to-name)/.test(name)),
+    ["notes-before", "to-name"],
+  );
+  assert.deepEqual(await client.searchIds({ collection: "to-copy", query: "x" }), ["notes-restored"]);
 }
 
 async function testRoundTrip(client: VectorClient): Promise<void> {

@@ -165,7 +165,12 @@ async function testAliases(client: VectorClient): Promise<void> {
     aliases: [{ alias_name: "new", collection_name: "native" }],
   });
   assert.deepEqual(await ok(client, "GET", "/collections/texts/aliases"), { aliases: [] });
-  await fails(client, ["DELETE", "/collections/native"], 409, /an alias points to/);
+  await create(client, "aliased");
+  await ok(client, ...change({ create_alias: { alias_name: "gone", collection_name: "aliased" } }));
+  assert.equal(await ok(client, "DELETE", "/collections/aliased"), true);
+  assert.deepEqual(await ok(client, "GET", "/aliases"), {
+    aliases: [{ alias_name: "new", collection_name: "native" }],
+  });
 }
 
 async function testErrors(client: VectorClient): Promise<void> {

@@ -8,6 +8,8 @@ const limits = {
   team: { collections: ["team-*"], key_value_prefixes: ["team/"] },
   a: { collections: ["default"], filter: { tenant: "a" } },
   b: { filter: { tenant: "b" } },
+  reader: { filter: { $or: [{ tenant: "c" }, { public: true }] }, write_filter: { tenant: "c" } },
+  auditor: { write_filter: { tenant: "c" } },
 };
 
 /** Starts a node or a cluster with these `vectors` options and further sections. */
@@ -44,6 +46,7 @@ export function testTenants(start: StartEngine): void {
     await t.test("a tenant reads only its documents", () => testReads(clients));
     await t.test("a tenant changes only its documents", () => testWrites(clients));
     await t.test("of two tenants that write a new ID at once, one is rejected", () => testRaces(clients));
+    await t.test("a key with a write filter cannot change what it may only read", () => testWriteFilter(clients));
   });
 }
 
@@ -69,6 +72,8 @@ async function testCollections({ owner, team }: Clients): Promise<void> {
       ["POST", "aliases", { aliases: { "team-new": name } }],
       ["POST", "aliases", { aliases: { [name]: "team-1" } }],
       ["POST", "aliases", { aliases: { [name]: null } }],
+      ["POST", "collections/team-1/rename", { to: name }],
+      ["POST", `collections/${name}/rename`, { to: "team-new" }],
     ]);
   }
   await assertForbidden(team, [["POST", "collections", { name: "other" }]]);
@@ -182,4 +187,30 @@ async function testRaces(clients: Clients): Promise<void> {
     });
   };
   await Promise.all(Array.from({ length: 10 }, (_, at) => race(`contested${at}`)));
+}
+
+async function testWriteFilter({ owner, reader, auditor }: Clients): Promise<void> {
+  const collection = "published";
+  const published = { ...documentOf("p", "b"), metadata: { tenant: "b", public: true } };
+  await owner.post("collections", { name: collection });
+  await owner.post("documents/batch", { collection, documents: [published, documentOf("private", "b")] });
+  for (const [client, visible] of [
+    [reader, ["own", "p"]],
+    [auditor, ["own", "p", "private"]],
+  ] as const) {
+    await client.post("documents", { collection, ...documentOf("own", "c") });
+    assert.deepEqual(await client.listIds({ collection }), visible);
+    await assertForbidden(client, [
+      ["POST", "documents", { collection, ...documentOf("p", "c") }],
+      ["POST", "documents", { collection, ...published, id: "forged" }],
+      ["POST", "documents/update", { collection, ids: ["p"], set: { tenant: "c" } }],
+      ["POST", "documents/update", { collection, ids: ["own"], set: { tenant: "b", public: true } }],
+      ["DELETE", `documents/p?collection=${collection}`],
+      ["DELETE", `collections/${collection}`],
+      ["POST", `collections/${collection}/rename`, { to: "taken" }],
+      ["GET", "cluster/status"],
+    ]);
+    await client.post("documents/delete", { collection, filter: { tenant: { $in: ["b", "c"] } } });
+    assert.deepEqual(await owner.listIds({ collection }), ["p", "private"]);
+  }
 }

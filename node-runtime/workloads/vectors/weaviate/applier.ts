@@ -6,10 +6,10 @@ import { pagesWithPrefix } from "../../../store/pages.ts";
 import type { Operation } from "../../../store/store.ts";
 import { getEventRevision } from "../../../store/watcher.ts";
 import { toChunks } from "../chunks.ts";
-import { collectionsPrefix, decodeCollection, documentKey } from "../layout.ts";
+import { documentKey } from "../layout.ts";
 import type { Collection } from "../types.ts";
 import { ProgressRecorder } from "./progress.ts";
-import { type CollectionChanges, describeWritten, summarize, toSteps } from "./changes.ts";
+import { type CollectionChanges, describeWritten, listCreated, summarize, toSteps } from "./changes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import type { VersionedValue } from "./object-store.ts";
 import { alwaysSuspect, type Offloader } from "./offloader.ts";
@@ -111,13 +111,8 @@ export class Applier {
     for await (const batch of this.#watch(progress.applied)) {
       await mirror.seen.reach(batch.revision, signal);
       for (const { events, revision } of toSteps(batch.events, batch.revision)) {
-        for (const event of events) {
-          if (event.type !== "put" || !event.entry.key.startsWith(collectionsPrefix)) continue;
-          const collection = decodeCollection(event.entry);
-          // A standby may receive documents before their collection.
-          if (event.previous === null || decodeCollection(event.previous).uid !== collection.uid)
-            await this.#sweep(collection, "unsent");
-        }
+        // A standby may receive documents before their collection.
+        for (const collection of listCreated(events)) await this.#sweep(collection, "unsent");
         for (const changes of summarize(events)) await this.#apply(changes);
         this.#advance(revision);
         await progress.save();

@@ -3,7 +3,8 @@ import { getValueRevision, parseReference } from "../../../store/offloaded-store
 import type { WatchEvent } from "../../../store/store.ts";
 import { getEventKey, getEventRevision } from "../../../store/watcher.ts";
 import { toChunks } from "../chunks.ts";
-import { collectionsPrefix, documentsPrefix, parseDocumentKey } from "../layout.ts";
+import { collectionsPrefix, decodeCollection, documentsPrefix, parseDocumentKey } from "../layout.ts";
+import type { Collection } from "../types.ts";
 import type { VersionedValue } from "./object-store.ts";
 import type { Version } from "./objects.ts";
 import type { AppliedChanges } from "./offloader.ts";
@@ -35,6 +36,17 @@ export function toSteps(events: readonly WatchEvent[], revision: number): Step[]
   return chunks.map((chunk, at) => {
     const next = chunks[at + 1]?.[0];
     return { events: chunk, revision: next === undefined ? revision : getEventRevision(next) - 1 };
+  });
+}
+
+/** Returns the collections that are new, and not renamed or at the end of their import. */
+export function listCreated(events: readonly WatchEvent[]): Collection[] {
+  const known = new Set<string>();
+  return events.flatMap((event) => {
+    if (!getEventKey(event).startsWith(collectionsPrefix)) return [];
+    if (event.previous !== null) known.add(decodeCollection(event.previous).uid);
+    const collection = event.type === "put" ? decodeCollection(event.entry) : undefined;
+    return collection === undefined || known.has(collection.uid) ? [] : collection;
   });
 }
 

@@ -226,7 +226,9 @@ export class Mirror {
   #set(key: string, value: string | undefined, revision: number): void {
     if (key.startsWith(collectionsPrefix)) {
       const name = key.slice(collectionsPrefix.length);
-      this.collectionsByUid.delete(this.collections.get(name)?.collection.uid ?? "");
+      const uid = this.collections.get(name)?.collection.uid ?? "";
+      // A standby may receive the new name of a collection first.
+      if (this.collectionsByUid.get(uid)?.name === name) this.collectionsByUid.delete(uid);
       this.collections.delete(name);
       if (value === undefined) return;
       const collection = decodeCollection({ key, value });
