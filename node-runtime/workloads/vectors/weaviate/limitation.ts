@@ -4,9 +4,9 @@ import type { WeaviateDeps } from "./deps.ts";
 
 export function findLimitation(deps: WeaviateDeps): Limitation | undefined {
   const { mirror, pool } = deps;
-  if (mirror.incomplete.size > 0)
-    return { reason: "a collection has lost a shard, so its searches fail", isOutage: true };
   const uids = [...mirror.collectionsByUid.keys()];
+  if (uids.some((uid) => mirror.incomplete.has(uid)))
+    return { reason: "a collection has lost a shard, so its searches fail", isOutage: true };
   const blocked = uids.filter((uid) => canLackRoute(deps, uid)).length;
   const isOutage = blocked > 0;
   const refusal = `searches of ${blocked} of ${uids.length} collections can fail`;
