@@ -104,9 +104,10 @@ export class ReadBarrier {
   /** A request never shares a read that was sent before it arrived. */
   #join(): SharedRead {
     if (this.#next !== undefined) return this.#next;
-    const { promise: due, resolve: send } = Promise.withResolvers<void>();
+    const due: PromiseWithResolvers<void> = Promise.withResolvers();
+    const send = due.resolve;
     const timer = setTimeout(send, maxDeferMilliseconds);
-    const revision = Promise.all([this.#running, due]).then(() => {
+    const revision = Promise.all([this.#running, due.promise]).then(() => {
       clearTimeout(timer);
       this.#next = undefined;
       return this.#readRevision();
