@@ -37,7 +37,8 @@ export class WriteBodies {
         read(),
         this.#getOptions(this.#batchKind, request),
       );
-      this.#streamed.set(request, items);
+      // An upsert in columns has no list, so its documents are in the rest.
+      if (items.count > 0) this.#streamed.set(request, items);
       return Object.assign(Readable.from([envelope]), { receivedEncodedLength: received });
     } catch (error) {
       // Many clients read the response only after they have sent the whole body.
