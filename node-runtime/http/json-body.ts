@@ -87,6 +87,11 @@ function createParser(scope: FastifyInstance): FastifyBodyParser<Buffer> {
   return (request, body, done) => {
     const { keepsText = [], forwarded } = request.routeOptions.config;
     if (forwarded === true) request.rawBody = body;
+    // Some clients send the content type with every request.
+    if (body.length === 0 && request.method === "DELETE") {
+      done(null, undefined);
+      return;
+    }
     let split: ReturnType<typeof splitJson>;
     try {
       split = splitJson(decodeJsonText(body), keepsText);
