@@ -18,6 +18,7 @@ export function getRouteClasses(system: SystemName): ReadonlyMap<string, RouteCl
 export const uncountedRoutes: string = [
   // Probes are frequent, and 503 is a regular response to them.
   "/health",
+  "/(health|live|ready)z",
   "/api/health(/.*)?",
   "/api/v1/(health(/.*)?|ready|startup)",
   ...workloads.flatMap(({ routes }) => routes?.forwarded ?? []),

@@ -15,6 +15,7 @@ import { testApiContract } from "./testing/api-contract.ts";
 import { VectorClient } from "./testing/client.ts";
 import { testOperations } from "./testing/operations-contract.ts";
 import { testQdrantApi } from "./testing/qdrant-contract.ts";
+import { testSearchFeatures } from "./testing/search-contract.ts";
 import { testTenants } from "./testing/tenant-contract.ts";
 import type { Collection } from "./types.ts";
 import { describeLaunch } from "./weaviate/environment.ts";
@@ -29,6 +30,7 @@ testApiContract(start);
 testOperations(start);
 testTenants(start);
 testQdrantApi(start);
+testSearchFeatures(start, "usearch");
 
 test("text is embedded, and a failing endpoint changes nothing and reveals no key", async (t) => {
   const { certFile, keyFile } = await writeTestCertificate(await temporaryDirectory(t));

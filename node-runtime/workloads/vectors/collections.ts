@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { Mutex } from "../../common/mutex.ts";
 import type { Compare, Consistency, Entry, Operation } from "../../store/store.ts";
+import { allNodesSupport } from "../format-version.ts";
 import type { VectorContext } from "./context.ts";
 import type { IndexedCollection } from "./engine.ts";
 import {
@@ -13,6 +14,7 @@ import {
   droppedPrefix,
   encodeAliases,
   encodeCollection,
+  sparseFormat,
 } from "./layout.ts";
 import { collectionDeleted, collectionExists, collectionNotFound, invalidBody, vectorProblem } from "./problems.ts";
 import { allowsName, requireName, requireNoFilter, type Scope } from "./scope.ts";
@@ -27,6 +29,7 @@ export interface CollectionRequest {
   readonly distance?: Distance | undefined;
   readonly embed?: boolean | undefined;
   readonly vectorName?: string | undefined;
+  readonly sparseVectors?: Collection["sparseVectors"];
 }
 
 export interface StoredCollection extends Collection {
@@ -113,7 +116,14 @@ export class Collections {
   }
 
   /** Fills in the defaults. An embedding model determines the dimension. */
-  async define({ name, dimension, distance, embed, vectorName }: CollectionRequest): Promise<Collection> {
+  async define({
+    name,
+    dimension,
+    distance,
+    embed,
+    vectorName,
+    sparseVectors = {},
+  }: CollectionRequest): Promise<Collection> {
     const { settings, embedder, now } = this.#deps;
     const { embedding, ...defaults } = settings();
     if (embed === true && embedding === null) throw invalidBody("embed", "needs vectors.embedding in the cluster spec");
@@ -128,6 +138,7 @@ export class Collections {
       uid: randomBytes(8).toString("hex"),
       embeddingModel,
       vectorName,
+      ...(Object.keys(sparseVectors).length > 0 && { sparseVectors }),
       createdAt: new Date(now()).toISOString(),
       dimension: modelDimension ?? dimension ?? defaults.dimension,
       distance: distance ?? defaults.distance,
@@ -146,6 +157,8 @@ export class Collections {
   /** The caller has checked the scope. Returns undefined if the name is taken. */
   async insert(collection: Collection): Promise<StoredCollection | undefined> {
     const { store, capacity, barrier } = this.#deps;
+    if (collection.sparseVectors !== undefined && !allNodesSupport(this.#deps, sparseFormat))
+      throw vectorProblem("index-unavailable", "sparse vectors are available once all nodes are upgraded and running");
     const key = collectionKey(collection.name);
     const revision = await this.#creation.runExclusive(async () => {
       for (;;) {

@@ -7,7 +7,10 @@ import type { ReadBarrier } from "./read-barrier.ts";
 import type { VectorSettings } from "./settings.ts";
 
 /** What the workload's services and routes share. */
-export interface VectorContext extends Pick<WorkloadContext, "store" | "log" | "quotas" | "now"> {
+export interface VectorContext extends Pick<
+  WorkloadContext,
+  "nodeId" | "cluster" | "store" | "log" | "quotas" | "now"
+> {
   readonly settings: () => VectorSettings;
   readonly metrics: VectorMetrics;
   readonly engine: VectorEngine;

@@ -8,7 +8,7 @@ import type { StoredCollection } from "./collections.ts";
 import { type CurrentDocument, type Plan } from "./document-store.ts";
 import { parseMetadata } from "./input/metadata.ts";
 import type { Selection, Update } from "./input/selection.ts";
-import { documentKey, encodeDocument } from "./layout.ts";
+import { checkSize, documentKey, encodeDocument } from "./layout.ts";
 import { matchesFilter } from "./match-filter.ts";
 import { invalidBody } from "./problems.ts";
 import { hasFilter, mayRead, mayWrite, outsideFilter, type Scope } from "./scope.ts";
@@ -123,7 +123,7 @@ export class Editor {
         if (
           document === null ||
           !mayRead(scope, document.fields) ||
-          !matchesFilter(filter, document.fields, "some", id)
+          !matchesFilter(filter, document.fields, "some", id, document.content)
         )
           return undefined;
         if (mayWrite(scope, document.fields)) return change(id, document);
@@ -188,5 +188,8 @@ function applyUpdate(scope: Scope, id: string, document: CurrentDocument, { fiel
   const metadata = parseMetadata(updated);
   if (typeof metadata !== "string") throw invalidBody(field, `${subject} ${metadata.message}`);
   if (!mayWrite(scope, updated)) throw new ApiProblem("forbidden", `${subject} ${outsideFilter}`);
-  return encodeDocument({ content, metadata, vector: document.vector });
+  const changed = { ...document, content, metadata };
+  const excess = checkSize(changed);
+  if (excess !== undefined) throw invalidBody(field, `document ${JSON.stringify(id)} ${excess}`);
+  return encodeDocument(changed);
 }

@@ -16,9 +16,10 @@ import { Embedder } from "./embedder.ts";
 import type { VectorEngine } from "./engine.ts";
 import { IndexFollower } from "./index-follower.ts";
 import { WriteParser } from "./input/write-parser.ts";
-import { documentsPrefix } from "./layout.ts";
+import { documentsPrefix, sparseFormat } from "./layout.ts";
 import { createVectorMetrics } from "./metrics.ts";
 import { Monitor } from "./monitor.ts";
+import { PayloadIndexes } from "./payload-indexes.ts";
 import { versionInfo } from "./qdrant/routes.ts";
 import { ReadBarrier } from "./read-barrier.ts";
 import { Reader } from "./reader.ts";
@@ -28,11 +29,12 @@ import { Searcher } from "./searcher.ts";
 import { vectorSettings } from "./settings.ts";
 import { Exporter } from "./transfer/exporter.ts";
 import { Importer } from "./transfer/importer.ts";
+import { latestFormat } from "./weaviate/classes.ts";
 import { WeaviateEngine } from "./weaviate/engine.ts";
 import { Writer } from "./writer.ts";
 
 export function createVectorsWorkload(context: WorkloadContext): Workload {
-  const { store, localStore, log, quotas, now } = context;
+  const { nodeId, cluster, store, localStore, log, quotas, now } = context;
   const settings = liveSettings(context.config, vectorSettings);
   const metrics = createVectorMetrics(context.metrics);
   let cleanup: Loop | undefined;
@@ -43,7 +45,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
   const barrier = new ReadBarrier(localStore, engine, settings);
   const capacity = new Capacity(engine, settings, metrics);
   const embedder = new Embedder(settings, metrics, context.config().network);
-  const shared = { store, log, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
+  const shared = { nodeId, cluster, store, log, settings, metrics, engine, barrier, capacity, embedder, quotas, now };
   const base = { ...shared, collections: new Collections(shared), documents: new DocumentStore(shared) };
   const monitor = new Monitor(shared, context.metrics);
   const parser = new WriteParser();
@@ -55,6 +57,7 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     writer,
     collections: base.collections,
     aliases: new Aliases(base),
+    payloadIndexes: new PayloadIndexes(base),
     editor: new Editor({ ...base, revisionShift: localStore.revisionShift }),
     reader: new Reader({ ...base, monitor }),
     searcher: new Searcher(base),
@@ -87,7 +90,8 @@ export function createVectorsWorkload(context: WorkloadContext): Workload {
     health: () => Promise.resolve(monitor.health()),
     redundancy: () => engine.redundancy?.() ?? { missingCopies: 0, acceptsWrites: true },
     limitation: () => monitor.limitation(),
-    formatVersion: () => engine.formatVersion,
+    // Weaviate limits the version while it is starting or outdated.
+    formatVersion: () => ((engine.formatVersion ?? latestFormat) < latestFormat ? engine.formatVersion : sparseFormat),
     activity: () => Promise.resolve(monitor.activity()),
     shards: () => monitor.shards(),
     repairIndex: (acceptPartialData) => engine.repair(acceptPartialData),

@@ -1,12 +1,21 @@
 /** Evaluates a filter on one document, for decisions that must not depend on the search index. */
+import { fromDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
 import { visitFields } from "./input/metadata.ts";
-import type { Bound, Filter, Scalar } from "./types.ts";
+import { readContent, type StoredDocument } from "./layout.ts";
+import { createContentTest } from "./tokenizer.ts";
+import type { Bound, FieldCondition, Filter, Scalar } from "./types.ts";
 
 /** How many of a field's values must meet a condition. The engines use `some`. */
 type Quantifier = "some" | "every";
 
-/** @param id needed unless the filter is that of an API key */
-export function matchesFilter(filter: Filter | null, metadata: object, quantifier: Quantifier, id = ""): boolean {
+/** The filter of an API key needs neither the ID nor the content. */
+export function matchesFilter(
+  filter: Filter | null,
+  metadata: object,
+  quantifier: Quantifier,
+  id = "",
+  content: StoredDocument["content"] = null,
+): boolean {
   if (filter === null) return true;
   const fields = new Map<string, Scalar[]>();
   visitFields(metadata, (field, value) => {
@@ -14,7 +23,7 @@ export function matchesFilter(filter: Filter | null, metadata: object, quantifie
     if (value !== undefined) values.push(value);
     fields.set(field, values);
   });
-  return evaluate(filter, { id, metadata, fields }, quantifier);
+  return evaluate(filter, { id, content, metadata, fields }, quantifier);
 }
 
 /** Whether a field is an object, or an array that contains one. */
@@ -28,6 +37,7 @@ export function hasObject(metadata: object, field: string): boolean {
 
 interface Subject {
   readonly id: string;
+  readonly content: StoredDocument["content"];
   readonly metadata: object;
   readonly fields: ReadonlyMap<string, readonly Scalar[]>;
 }
@@ -55,12 +65,28 @@ function evaluate(filter: Filter, subject: Subject, quantifier: Quantifier): boo
         test(filter.field, (value) => value !== null && !filter.values.includes(value)) ||
         hasObject(subject.metadata, filter.field)
       );
+    case "text":
+      return test(filter.field, (value) => typeof value === "string" && getTextTest(filter)(value));
+    case "content": {
+      const { condition } = filter;
+      const content = readContent(subject.content);
+      // A range of dates names a field that is derived from the one with the string.
+      return content !== null && matchesFilter(condition, { [fromDateField(condition.field)]: content }, quantifier);
+    }
     case "range":
       return test(
         filter.field,
         (value) => typeof value === "number" && filter.bounds.every((bound) => isWithin(value, bound)),
       );
   }
+}
+
+const textTests = new WeakMap<FieldCondition, (text: string) => boolean>();
+
+function getTextTest(condition: FieldCondition & { operator: "text" }): (text: string) => boolean {
+  const test = textTests.get(condition) ?? createContentTest(condition.text, condition.match);
+  textTests.set(condition, test);
+  return test;
 }
 
 function isWithin(value: number, { operator, value: limit }: Bound): boolean {

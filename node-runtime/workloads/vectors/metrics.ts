@@ -10,7 +10,7 @@ export function createVectorMetrics(metrics: Metrics) {
   const rejected = metrics.counter(definitions.rejected);
   const embeddings = metrics.counter(definitions.embeddings);
   // `increase()` misses the first event of a series that does not start at 0.
-  for (const mode of ["vector", "keyword", "hybrid"]) searches.inc({ mode }, 0);
+  for (const mode of ["vector", "keyword", "hybrid", "sparse", "fusion", "order"]) searches.inc({ mode }, 0);
   for (const reason of ["documents", "collections", "memory", "disk", "store"]) rejected.inc({ reason }, 0);
   for (const result of ["success", "error"]) embeddings.inc({ result }, 0);
   for (const [definition, field] of [
@@ -30,6 +30,9 @@ export function createVectorMetrics(metrics: Metrics) {
       vector: searches.labels({ mode: "vector" }),
       keyword: searches.labels({ mode: "keyword" }),
       hybrid: searches.labels({ mode: "hybrid" }),
+      sparse: searches.labels({ mode: "sparse" }),
+      fusion: searches.labels({ mode: "fusion" }),
+      order: searches.labels({ mode: "order" }),
     },
     cacheHits: metrics.counter(definitions.cacheHits),
     written: metrics.counter(definitions.written),

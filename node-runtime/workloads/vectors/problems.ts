@@ -42,6 +42,10 @@ export function invalidBody(field: string, message: string): ApiProblem {
   return invalidFields([{ in: "body", field, message }]);
 }
 
+export function tooManyResults(subject: string, maxResults: number): ApiProblem {
+  return invalidBody("", `${subject} is more than vectors.search.max_results (${maxResults})`);
+}
+
 export function searchTimedOut(): ApiProblem {
   return new ApiProblem(
     "deadline-exceeded",

@@ -19,21 +19,26 @@ interface Rankers<Key> {
 /** A hybrid search fuses at least this many results of each kind. */
 const minFusionDepth = 100;
 
+/** The depth of the search for the pages after the first. Each further search is ten times as deep. */
+const pagingDepth = 1_000;
+
 /**
  * A deeper search is more exact, and scales hybrid scores differently. So the ranking always starts with the results of the
- * unpaged search, and later pages continue with the documents that those left out.
+ * unpaged search, and later pages continue with the documents that those left out, from searches of fixed depths.
  */
 export async function rank<Key>(query: IndexQuery, rankers: Rankers<Key>): Promise<Hit<Key>[]> {
   const { vector, text, limit, offset, depth } = query;
-  const first = await rankTo(limit, query, rankers);
-  if (offset === 0) return first;
-  const isHybrid = vector !== null && text !== null;
-  const head = first.slice(0, isHybrid ? Math.max(limit, minFusionDepth) : limit);
-  if (offset + limit <= head.length || head.length < limit) return first;
-  const known = new Set(head.map(({ key }) => key));
-  const rest = (await rankTo(depth, query, rankers)).filter(({ key }) => !known.has(key));
-  const ceiling = text === null ? Infinity : (head.at(-1)?.score ?? 0);
-  return [...head, ...rest.map((hit) => (hit.score > ceiling ? { ...hit, score: ceiling } : hit))];
+  let hits = await rankTo(limit, query, rankers);
+  let ranked = vector !== null && text !== null ? Math.max(limit, minFusionDepth) : limit;
+  while (ranked < Math.min(offset + limit, depth) && hits.length >= ranked) {
+    const head = hits.slice(0, ranked);
+    const known = new Set(head.map(({ key }) => key));
+    ranked = Math.min(depth, ranked < pagingDepth ? pagingDepth : 10 * ranked);
+    const rest = (await rankTo(ranked, query, rankers)).filter(({ key }) => !known.has(key));
+    const ceiling = text === null ? Infinity : (head.at(-1)?.score ?? 0);
+    hits = [...head, ...rest.map((hit) => (hit.score > ceiling ? { ...hit, score: ceiling } : hit))];
+  }
+  return hits;
 }
 
 async function rankTo<Key>(
@@ -70,6 +75,10 @@ async function rankKeywords<Key>(
   return sortScores(scores).slice(0, wanted);
 }
 
+export function byScore(left: Hit<number>, right: Hit<number>): number {
+  return right.score - left.score || left.key - right.key;
+}
+
 /** Returns JSON members, each followed by a comma. */
 export function renderScores({ score, distance }: Hit<unknown>): string {
   return `"score":${score},${distance === undefined ? "" : `"distance":${distance},`}`;
@@ -89,6 +98,6 @@ function fuse<Key>(rankings: readonly { hits: readonly Hit<Key>[]; weight: numbe
   return sortScores(scores);
 }
 
-function sortScores<Key>(scores: ReadonlyMap<Key, number>): Hit<Key>[] {
+export function sortScores<Key>(scores: ReadonlyMap<Key, number>): Hit<Key>[] {
   return [...scores].map(([key, score]) => ({ key, score })).sort((left, right) => right.score - left.score);
 }

@@ -6,7 +6,7 @@ import type { CurrentDocument } from "./document-store.ts";
 import { decodeDocument, documentKey } from "./layout.ts";
 import type { CollectionStats, ListQuery } from "./local-index/protocol.ts";
 import { type CollectionDescription, describeCollection, type Monitor } from "./monitor.ts";
-import { collectionNotFound } from "./problems.ts";
+import { collectionNotFound, indexUnavailable } from "./problems.ts";
 import { allowsStale, type ConsistencyLevel } from "./read-barrier.ts";
 import { allowsName, hasFilter, mayRead, restrictFilter, type Scope } from "./scope.ts";
 import { listStoredIds } from "./stored-ids.ts";
@@ -100,6 +100,18 @@ export class Reader {
   async findCollection(scope: Scope, name: string, level: Level): Promise<Collection | undefined> {
     await this.#deps.barrier.pass(level);
     return this.#deps.collections.findIndexed(scope, name)?.collection;
+  }
+
+  /** @throws ApiProblem unless the node can serve reads. It reveals no cause, because the caller may be unauthenticated */
+  async requireReady(): Promise<void> {
+    const { barrier, engine } = this.#deps;
+    try {
+      await barrier.pass(undefined);
+      if (engine.isOpen) return;
+    } catch {
+      // The health routes have the cause.
+    }
+    throw indexUnavailable("the node cannot serve reads; see /api/v1/ready");
   }
 
   async listNames(scope: Scope, level: Level): Promise<string[]> {

@@ -1,7 +1,9 @@
 /** Renders documents as JSON text. The metadata is already text, so it is not parsed again. */
+import { setImmediate } from "node:timers/promises";
 import type { JsonParts } from "../../http/send-json.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import { encodeVector, readContent, type StoredDocument, toBytes } from "./layout.ts";
+import { parseExact } from "./exact-json.ts";
+import { decodeSparse, encodeVector, readContent, type StoredDocument, toBytes } from "./layout.ts";
 import type { DocumentView } from "./types.ts";
 
 export const maxResponseLength = 64 * 1024 * 1024;
@@ -10,9 +12,23 @@ export const maxResponseLength = 64 * 1024 * 1024;
 export function renderDocument(id: string, document: StoredDocument, view: DocumentView, scores = ""): string {
   const content = JSON.stringify(readContent(document.content));
   const vector = view.includeVector
-    ? `,"vector":${(view.encodesVector ? encodeVector : renderVector)(document.vector)}`
+    ? `,"vector":${(view.encodesVector ? encodeVector : renderVector)(document.vector)}${renderSparse(document)}`
     : "";
   return `{"id":${JSON.stringify(id)},${scores}"content":${content},"${view.metadataField}":${document.metadata}${vector}}`;
+}
+
+/** For a view that omits the body. */
+export function renderHit(id: string, scores: string): string {
+  return `{${scores}"id":${JSON.stringify(id)}}`;
+}
+
+function renderSparse({ sparse }: StoredDocument): string {
+  if (sparse === undefined) return "";
+  const members = Object.entries(sparse).map(([name, encoded]) => {
+    const { indices, values } = decodeSparse(encoded);
+    return `${JSON.stringify(name)}:{"indices":[${indices.join()}],"values":${renderVector(values)}}`;
+  });
+  return `,"sparse_vectors":{${members.join()}}`;
 }
 
 const partLength = 256 * 1024;
@@ -45,11 +61,17 @@ export class DocumentList {
   }
 }
 
-/** Returns the documents in one part of a {@link DocumentList}. */
-export function parseListPart(part: JsonParts[number]): unknown[] {
-  // Only the last part is a string, and has the closing bracket.
-  const text = typeof part === "string" ? part : `${toBytes(part).toString()}]`;
-  return JSON.parse(text.startsWith("[") ? text : `[${text.replace(/^,/, "")}`) as unknown[];
+/** Returns the documents of a {@link DocumentList}. */
+export async function parseList<Item>(parts: JsonParts): Promise<Item[]> {
+  const items: Item[] = [];
+  for (const [at, part] of parts.entries()) {
+    // Parsing a large result at once would block other requests.
+    if (at > 0) await setImmediate();
+    // Only the last part is a string, and has the closing bracket.
+    const text = typeof part === "string" ? part : `${toBytes(part).toString()}]`;
+    items.push(...(parseExact(text.startsWith("[") ? text : `[${text.replace(/^,/, "")}`) as Item[]));
+  }
+  return items;
 }
 
 export function renderVector(vector: Float32Array | null): string {

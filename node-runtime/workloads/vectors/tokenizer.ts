@@ -168,6 +168,15 @@ export function createPhraseMatcher(query: string): (content: string) => boolean
   };
 }
 
+/** Returns a test for content that a keyword search for the query finds. */
+export function createContentTest(query: string, match: KeywordMatch): (content: string) => boolean {
+  if (match === "phrase") return createPhraseMatcher(query);
+  const terms = tokenizeQuery(query, match);
+  if (match === "all") return (content) => terms.length > 0 && includesAll(tokenize(content), terms);
+  const wanted = new Set(terms);
+  return (content) => tokenize(content).some((term) => wanted.has(term));
+}
+
 export function includesAll(terms: readonly string[], required: readonly string[]): boolean {
   const present = new Set(terms);
   return required.every((term) => present.has(term));

@@ -9,9 +9,9 @@ import type { Collections, StoredCollection } from "./collections.ts";
 import type { VectorContext } from "./context.ts";
 import type { Change, Commit, DocumentStore } from "./document-store.ts";
 import { describeError, type DocumentInput, type ParsedWrite, rejectDocuments } from "./input/documents.ts";
-import { checkVector, type DescribeMismatch } from "./input/vector.ts";
-import { encodeDocument, readContent } from "./layout.ts";
-import { reviseProblem } from "./problems.ts";
+import { checkSparseNames, checkVector, type DescribeMismatch } from "./input/vector.ts";
+import { encodeDocument, estimateBytes, readContent } from "./layout.ts";
+import { invalidBody, reviseProblem } from "./problems.ts";
 import { hasFilter, mayWrite, outsideFilter, type Scope } from "./scope.ts";
 import type { Collection } from "./types.ts";
 
@@ -103,6 +103,9 @@ export class Writer {
     for (const document of request.documents) {
       const message = document.vector === null ? undefined : checkVector(document.vector, collection, describeMismatch);
       if (message !== undefined) batch.reject(document, "vector", message);
+      const unknown = checkSparseNames(Object.keys(document.sparse ?? {}), collection);
+      if (unknown !== undefined)
+        batch.reject(document, request.kind === "points" ? "vector" : "sparse_vectors", unknown);
     }
     const invalid = batch.errors.length;
     if (hasFilter(scope)) {
@@ -130,6 +133,10 @@ export class Writer {
   ): Promise<DocumentInput[]> {
     const missing = documents.filter((document) => needsEmbedding(document, collection));
     if (missing.length === 0) return documents;
+    // The vectors can be far larger than the request, and the Qdrant API has a higher limit.
+    const { maxBatchSize } = this.#deps.settings().writes;
+    if (batch.request.kind === "points" && missing.length > maxBatchSize)
+      throw invalidBody("points", `has more texts to embed than vectors.writes.max_batch_size (${maxBatchSize})`);
     const texts = missing.map(({ content }) => readContent(content) ?? "");
     const ready = new Map(documents.map((document) => [document.id, document]));
     let failure: ApiProblem | undefined;
@@ -196,8 +203,5 @@ function needsEmbedding({ vector, content }: DocumentInput, { embeddingModel }: 
 }
 
 function estimateSize(document: DocumentInput, collection: Collection): number {
-  const hasVector = document.vector !== null || needsEmbedding(document, collection);
-  return (
-    Buffer.byteLength(document.content ?? "") + document.metadata.length + (hasVector ? 6 * collection.dimension : 0)
-  );
+  return estimateBytes(document) + (needsEmbedding(document, collection) ? 6 * collection.dimension : 0);
 }

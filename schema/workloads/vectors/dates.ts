@@ -4,10 +4,19 @@
 const dateFieldPrefix = "$date:";
 
 const isoDate =
-  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ]([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d|60)(?:[.,](\d{1,6})\d*)?)?(?:[Zz]|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)?)?$/;
+  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ]([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d|60)(?:[.,](\d{1,6})\d*)?)?(?: ?(?:[Zz]|UTC|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?))?)?$/;
 
 export function toDateField(field: string): string {
   return dateFieldPrefix + field;
+}
+
+export function fromDateField(field: string): string {
+  return isDateField(field) ? field.slice(dateFieldPrefix.length) : field;
+}
+
+/** Returns the field and the value under which an integer beyond 2^53 is indexed exactly. No date is indexed as a string. */
+export function toIntegerTerm(field: string, value: bigint): [field: string, value: string] {
+  return [toDateField(field), String(value)];
 }
 
 export function isDateField(field: string): boolean {
@@ -16,7 +25,7 @@ export function isDateField(field: string): boolean {
 
 /**
  * Returns microseconds since the epoch, or undefined if the string is not a valid date. The default time is midnight, and the
- * default offset is UTC. The engines store the results, so a change requires them to index all documents again.
+ * default offset is UTC. The engines store the results, so a change affects only the documents that they index afterwards.
  */
 export function parseDate(text: string): number | undefined {
   const match = isoDate.exec(text);

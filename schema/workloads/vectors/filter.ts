@@ -4,16 +4,26 @@ import { parseDate, toDateField } from "./dates.ts";
 
 export type Scalar = string | number | boolean | null;
 
+/** Which texts match: those with any word of the query, with all of them, or with them in a row. */
+export type KeywordMatch = "any" | "all" | "phrase";
+
 /** A validated metadata filter. A condition on a field matches if any of the field's values does. */
 export type Filter =
   | { readonly operator: "and" | "or"; readonly filters: readonly Filter[] }
   | { readonly operator: "not"; readonly filter: Filter }
+  | FieldCondition
+  /** Applies a condition to the document's content, whatever field it names. */
+  | { readonly operator: "content"; readonly condition: FieldCondition }
+  | { readonly operator: "ids"; readonly ids: readonly string[] };
+
+export type FieldCondition =
   | { readonly operator: "exists"; readonly field: string }
   | { readonly operator: "in"; readonly field: string; readonly values: readonly Scalar[] }
   /** The field has a value that is neither null nor one of these. No index has this, so it takes longer. */
   | { readonly operator: "except"; readonly field: string; readonly values: readonly Scalar[] }
   | { readonly operator: "range"; readonly field: string; readonly bounds: readonly Bound[] }
-  | { readonly operator: "ids"; readonly ids: readonly string[] };
+  /** Only the content has an index for this. */
+  | { readonly operator: "text"; readonly field: string; readonly text: string; readonly match: KeywordMatch };
 
 export type FilterCondition = Exclude<Filter, { operator: "and" | "or" | "not" }>;
 
@@ -27,6 +37,22 @@ export function listConditions(filter: Filter | null): FilterCondition[] {
   if (filter === null) return [];
   if ("filters" in filter) return filter.filters.flatMap(listConditions);
   return filter.operator === "not" ? listConditions(filter.filter) : [filter];
+}
+
+/** Replaces each condition on a field. */
+export function mapConditions(filter: Filter, convert: (condition: FieldCondition) => Filter): Filter {
+  if ("filters" in filter) return { ...filter, filters: filter.filters.map((part) => mapConditions(part, convert)) };
+  if (filter.operator === "not") return { operator: "not", filter: mapConditions(filter.filter, convert) };
+  return "field" in filter ? convert(filter) : filter;
+}
+
+/** Counts the values and IDs that a filter lists. */
+export function countValues(filter: Filter | null): number {
+  const conditions = listConditions(filter).map((each) => (each.operator === "content" ? each.condition : each));
+  return conditions.reduce(
+    (sum, each) => sum + ("values" in each ? each.values : "ids" in each ? each.ids : []).length,
+    0,
+  );
 }
 
 export interface Bound {
@@ -44,7 +70,13 @@ export class FilterError extends Error {
   }
 }
 
-export const filterLimits = { conditions: 100, values: 1_000, depth: 8 };
+export const filterLimits = { conditions: 100, values: 1_000, depth: 8, textLength: 4_096 };
+
+const textOperators = new Map<string, KeywordMatch>([
+  ["$text", "all"],
+  ["$text_any", "any"],
+  ["$phrase", "phrase"],
+]);
 
 const rangeOperators = new Map<string, Bound["operator"]>([
   ["$gt", ">"],
@@ -75,20 +107,21 @@ export function compileFilter(value: unknown): Filter {
 }
 
 /**
- * Like {@link compileFilter}, but rejects null. Pulumi omits null values, which would widen the filter.
+ * Like {@link compileFilter}, but rejects null and text matches. Pulumi omits null values, which would widen the filter, and
+ * access must not depend on the tokenizer.
  * @throws FilterError
  */
 export function compileKeyFilter(value: unknown): Filter {
-  return new FilterParser(false).parse(value, "filter", 0);
+  return new FilterParser(true).parse(value, "filter", 0);
 }
 
 class FilterParser {
-  readonly #allowsNull: boolean;
+  readonly #isOfKey: boolean;
   #conditions = 0;
   #values = 0;
 
-  constructor(allowsNull = true) {
-    this.#allowsNull = allowsNull;
+  constructor(isOfKey = false) {
+    this.#isOfKey = isOfKey;
   }
 
   parse(value: unknown, path: string, depth: number): Filter {
@@ -102,6 +135,10 @@ class FilterParser {
           return this.#fail(at, "must be a non-empty array of filters");
         const parts = operand.map((inner, index) => this.parse(inner, `${at}[${index}]`, depth + 1));
         return [{ operator: name === "$and" ? "and" : "or", filters: parts }];
+      }
+      if (name === "$content" && !this.#isOfKey) {
+        const filters = this.#conditionsOf("content", isMap(operand) ? operand : { $eq: operand }, at);
+        return filters.map((filter) => mapConditions(filter, (condition) => ({ operator: "content", condition })));
       }
       if (name.startsWith("$")) return this.#fail(at, "is not an operator; filters are combined with $and and $or");
       const field = this.#scalar(name, path) as string;
@@ -118,7 +155,8 @@ class FilterParser {
       const at = `${path}.${name.slice(0, 64)}`;
       const operator = rangeOperators.get(name);
       if (operator === undefined) filters.push(this.#condition(field, name, operand, at));
-      else if (typeof operand === "number") numbers.push({ operator, value: this.#scalar(operand, at) as number });
+      else if (Number.isFinite(operand) || typeof operand === "bigint")
+        numbers.push({ operator, value: Number(operand) });
       else dates.push({ operator, value: this.#date(operand, at) });
     }
     if (numbers.length > 0 && dates.length > 0) return this.#fail(path, "must not mix numbers and dates in one range");
@@ -128,6 +166,7 @@ class FilterParser {
   }
 
   #condition(field: string, operator: string, operand: unknown, path: string): Filter {
+    const match = textOperators.get(operator);
     let filter: Filter;
     if (operator === "$eq" || operator === "$ne") {
       filter = { operator: "in", field, values: [this.#scalar(operand, path)] };
@@ -140,8 +179,13 @@ class FilterParser {
     } else if (operator === "$exists") {
       if (typeof operand !== "boolean") return this.#fail(path, `must be true or false, got ${describeValue(operand)}`);
       filter = { operator: "exists", field };
+    } else if (match !== undefined) {
+      if (this.#isOfKey) return this.#fail(path, "is not allowed in the filter of an API key");
+      if (typeof operand !== "string" || operand.length > filterLimits.textLength)
+        return this.#fail(path, `must be a string of at most ${filterLimits.textLength} characters`);
+      filter = { operator: "text", field, text: operand, match };
     } else {
-      const known = "$eq, $ne, $in, $nin, $gt, $gte, $lt, $lte or $exists";
+      const known = "$eq, $ne, $in, $nin, $gt, $gte, $lt, $lte, $exists, $text, $text_any or $phrase";
       return this.#fail(path, `is not an operator; use ${known}, and write a nested field as "outer.inner"`);
     }
     const isNegated = operator === "$ne" || operator === "$nin" || (operator === "$exists" && operand === false);
@@ -156,7 +200,7 @@ class FilterParser {
   }
 
   #scalar(value: unknown, path: string): Scalar {
-    if (value === null && !this.#allowsNull) return this.#fail(path, "must not be null; use $exists");
+    if (value === null && this.#isOfKey) return this.#fail(path, "must not be null; use $exists");
     if (value === undefined || (typeof value === "object" && value !== null)) {
       const hint = Array.isArray(value) ? "; use $in to match one of several values" : "";
       return this.#fail(path, `must be a string, a number, a boolean or null, got ${describeValue(value)}${hint}`);

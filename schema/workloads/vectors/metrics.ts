@@ -9,7 +9,11 @@ export const vectorMetrics = {
     [],
     requestSeconds,
   ),
-  searches: counter("search_requests_total", "Successful searches, by mode (vector, keyword, hybrid).", ["mode"]),
+  searches: counter(
+    "search_requests_total",
+    "Successful searches, by mode (vector, keyword, hybrid, sparse, fusion, order).",
+    ["mode"],
+  ),
   cacheHits: counter("search_cache_hits_total", "Searches served from the result cache."),
   documents: gauge("db_documents_total", "Documents, by collection.", ["collection"]),
   documentLimit: gauge("db_documents_limit", "The value of vectors.max_documents."),

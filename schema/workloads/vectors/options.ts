@@ -61,7 +61,8 @@ const writes = section(
   { title: "Vector writes", description: "Limits for ingesting documents." },
   {
     maxBatchSize: option(z.int().min(1).max(100_000).default(2_000), {
-      description: "Maximum number of documents in one request.",
+      description:
+        "Maximum number of documents in one request of the native API. An upsert of the Qdrant API can have 100,000.",
       unit: "documents",
       apply: "hot",
       impact: locksOut(lowered, "clients that send larger batches"),
@@ -217,7 +218,7 @@ const search = section(
       apply: "hot",
       impact: locksOut(lowered, "clients whose requests take longer"),
     }),
-    maxResults: option(z.int().min(1).max(10_000).default(1_000), {
+    maxResults: option(z.int().min(1).max(10_000).default(10_000), {
       description: "Maximum of `offset` plus `top_k` in a search.",
       unit: "documents",
       apply: "hot",

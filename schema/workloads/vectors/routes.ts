@@ -55,7 +55,7 @@ export const routes: WorkloadRoutes = {
       { methods: ["PUT"], path: `${points}(?:/payload)?$`, class: "batch" },
       { methods: ["POST"], path: `${points}/(?:delete|payload(?:/delete|/clear)?)$`, class: "batch" },
       { methods: ["POST"], path: `${points}(?:/scroll|/count)?$`, class: "query" },
-      { methods: ["POST"], path: `${points}/(?:query|search)(?:/batch)?$`, class: "search" },
+      { methods: ["POST"], path: `${points}/(?:query|search)(?:/batch|/groups)?$`, class: "search" },
     ],
   },
   errorDocument: { path: "/(?:collections|aliases)", format: formatQdrantError },

@@ -9,22 +9,31 @@ import {
   quote,
 } from "../../../common/json-shape.ts";
 import { invalidBody } from "../problems.ts";
+import { describeBatchLimit, listFields, type ParseOptions } from "./documents.ts";
 
 /** Enough for the largest document, even if it is indented and all of its text is escaped. */
 export const maxDocumentBytes = 8 * 1024 * 1024;
+
+/** What Qdrant accepts by default. An upsert in columns has no list that could be cut. */
+export const maxQdrantBytes = 32 * 1024 * 1024;
 
 /** Bytes that arrive in pieces. Those beyond the limit are only counted. */
 class Pieces {
   #pieces: Buffer[] = [];
   #length = 0;
+  readonly limit: number;
+
+  constructor(limit: number) {
+    this.limit = limit;
+  }
 
   add(piece: Buffer): void {
-    if ((this.#length += piece.length) <= maxDocumentBytes) this.#pieces.push(piece);
+    if ((this.#length += piece.length) <= this.limit) this.#pieces.push(piece);
   }
 
   /** Returns null if there were too many. */
   take(): Buffer | null {
-    const bytes = this.#length > maxDocumentBytes ? null : Buffer.concat(this.#pieces);
+    const bytes = this.#length > this.limit ? null : Buffer.concat(this.#pieces);
     this.#pieces = [];
     this.#length = 0;
     return bytes;
@@ -34,20 +43,20 @@ class Pieces {
 /** The body is valid JSON if the envelope and all documents are. */
 export class BatchSplitter {
   count = 0;
-  readonly #maxCount: number;
+  readonly #options: Pick<ParseOptions, "kind" | "maxBatchSize">;
   readonly #field: string;
-  readonly #envelope = new Pieces();
-  readonly #document = new Pieces();
+  readonly #envelope: Pieces;
+  readonly #document = new Pieces(maxDocumentBytes);
   #list: "before" | "inside" | "after" = "before";
   #depth = 0;
   #isInString = false;
   /** 1 if the previous chunk ended with the backslash of an escape. */
   #skip = 0;
 
-  /** @param field the name of the array, for errors */
-  constructor(maxCount: number, field = "documents") {
-    this.#maxCount = maxCount;
-    this.#field = field;
+  constructor(options: Pick<ParseOptions, "kind" | "maxBatchSize">) {
+    this.#options = options;
+    this.#field = listFields[options.kind] ?? "";
+    this.#envelope = new Pieces(options.kind === "points" ? maxQdrantBytes : maxDocumentBytes);
   }
 
   /**
@@ -79,7 +88,8 @@ export class BatchSplitter {
    */
   end(): Buffer {
     const envelope = this.#envelope.take();
-    if (envelope === null) throw invalidBody("", `has more than ${maxDocumentBytes} bytes outside of ${this.#field}`);
+    if (envelope === null)
+      throw invalidBody("", `has more than ${this.#envelope.limit} bytes outside of ${this.#field}`);
     return envelope;
   }
 
@@ -87,8 +97,8 @@ export class BatchSplitter {
     const bytes = this.#document.take();
     const isOnly = this.#list === "after" && this.count === 0;
     if (isOnly && bytes !== null && !/[^ \t\r\n]/.test(bytes.toString("latin1"))) return [];
-    if ((this.count += 1) <= this.#maxCount) return [bytes];
-    throw invalidBody(this.#field, `has more items than vectors.writes.max_batch_size (${this.#maxCount})`);
+    if ((this.count += 1) <= this.#options.maxBatchSize) return [bytes];
+    throw invalidBody(this.#field, `has more items than ${describeBatchLimit(this.#options)}`);
   }
 
   /** Returns the position of the next opening bracket, comma or end of a value of the top-level object, or -1. */

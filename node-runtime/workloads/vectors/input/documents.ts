@@ -6,13 +6,12 @@ import { maxErrors } from "../../../http/error-handlers.ts";
 import { checkShape } from "../../../http/json-body.ts";
 import { findExcess } from "../../../common/json-shape.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import { compressContent, toBytes, type StoredDocument } from "../layout.ts";
+import { checkSize, compressContent, toBytes, type StoredDocument } from "../layout.ts";
 import { invalidBody } from "../problems.ts";
 import * as fields from "./fields.ts";
 import { parseMetadata } from "./metadata.ts";
-import { parseVector } from "./vector.ts";
+import { parseSparseVectors, parseVector } from "./vector.ts";
 
-/** With the largest metadata and vector, a document stays below the store's limit of 1 MiB per value. */
 const maxContentBytes = 512 * 1024;
 
 const id = fields.documentId.describe("Default: a random UUID").nullish();
@@ -29,6 +28,9 @@ const batchDocument = z.strictObject({
     .nullish(),
   metadata: fields.objectField.optional(),
   vector: fields.vectorField.optional(),
+  sparse_vectors: fields.objectField
+    .describe("`{indices, values}` for each name that the collection defines")
+    .optional(),
 });
 
 export const writeBodies = {
@@ -107,10 +109,10 @@ export interface WriteFormat {
 }
 
 export const nativeFormat: WriteFormat = {
-  parseJson: fields.parseJsonBody,
+  parseJson: fields.parseExactBody,
   parseEnvelope: (body, { kind }) => {
     if (body.length > fields.smallBodyBytes) checkShape(body, fields.documentShape);
-    const parsed = fields.parseJsonBody(body);
+    const parsed = fields.parseExactBody(body);
     return kind === "document" || kind === "vector"
       ? { collection: fields.parseFields(writeBodies[kind], parsed).collection, documents: [parsed] }
       : fields.parseFields(batchEnvelope, parsed);
@@ -130,9 +132,13 @@ export function parseWrite(body: Buffer, options: ParseOptions, format = nativeF
 }
 
 /** @throws ApiProblem */
-export function requireBatchSize(field: string, { length }: readonly unknown[], { maxBatchSize }: ParseOptions): void {
-  if (length > maxBatchSize)
-    throw invalidBody(field, `has ${length} items, more than vectors.writes.max_batch_size (${maxBatchSize})`);
+export function requireBatchSize(field: string, { length }: readonly unknown[], options: ParseOptions): void {
+  if (length > options.maxBatchSize)
+    throw invalidBody(field, `has ${length} items, more than ${describeBatchLimit(options)}`);
+}
+
+export function describeBatchLimit({ kind, maxBatchSize }: Pick<ParseOptions, "kind" | "maxBatchSize">): string {
+  return kind === "points" ? `the limit of ${maxBatchSize}` : `vectors.writes.max_batch_size (${maxBatchSize})`;
 }
 
 /**
@@ -167,7 +173,9 @@ function parseItems(items: readonly unknown[], first: number, options: ParseOpti
     if (errors.length === maxErrors && options.partial !== true) break;
     const index = first + at;
     const result = item === tooLarge ? { id: null, ...tooLarge } : format.parseItem(item, options);
+    const excess = "message" in result ? undefined : checkSize(result);
     if ("message" in result) errors.push({ index, ...result });
+    else if (excess !== undefined) errors.push({ index, id: result.id, field: "", message: excess });
     else documents.push({ index, ...result, id: result.id ?? randomUUID(), hasId: result.id !== null });
   }
   return { count: items.length, documents, errors };
@@ -187,10 +195,15 @@ function parseDocument(
   if (typeof metadata !== "string") return { ...metadata, field: metadataField + metadata.field };
   const vector = kind !== "vector" && (given.vector ?? null) === null ? null : parseVector(given.vector);
   if (vector !== null && "message" in vector) return { ...vector, field: `vector${vector.field}` };
+  const named = given.sparse_vectors ?? {};
+  if (!isMap(named))
+    return { field: "sparse_vectors", message: `must be an object, got ${fields.describeValue(named)}` };
+  const sparse = parseSparseVectors(Object.entries(named));
+  if ("message" in sparse) return { ...sparse, field: `sparse_vectors${sparse.field}` };
   const content = given.content ?? null;
-  if (content === null && vector === null && allowsEmpty !== true)
+  if (content === null && vector === null && sparse.sparse === undefined && allowsEmpty !== true)
     return { field: "content", message: "is required if there is no vector" };
-  return { content: compressContent(content, compression), metadata, vector };
+  return { content: compressContent(content, compression), metadata, vector, ...sparse };
 }
 
 /** Describes an error like a field error of the rest of the API, and adds the document's position and ID. */

@@ -4,7 +4,8 @@ import * as z from "zod";
 // Using `z.core` as a value would add all of zod, with every locale, to the bundle.
 import { toDotPath } from "zod/v4/core";
 import { invalidFields } from "../../../http/error-handlers.ts";
-import { decodeJsonText } from "../../../http/json-body.ts";
+import { checkShape, decodeJsonText } from "../../../http/json-body.ts";
+import { hasLongInteger, parseExact } from "../exact-json.ts";
 import { consistencyLevels } from "../read-barrier.ts";
 
 export { describeValue } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
@@ -33,6 +34,14 @@ export const text = z.string().refine((value) => value.isWellFormed(), "must not
 
 export const vectorName = text.max(200);
 
+export const maxSparseVectors = 16;
+
+/** The definitions of a collection's sparse vectors. */
+export const sparseVectorsField = z
+  .record(vectorName, z.strictObject({ modifier: z.literal("idf").optional() }))
+  .refine((all) => Object.keys(all).length <= maxSparseVectors, `must have at most ${maxSparseVectors} names`)
+  .describe("By name. `idf` weights the indices of a query by their inverse document frequency");
+
 export const documentId = text
   .min(1, "must not be empty")
   .refine((id) => Buffer.byteLength(id) <= 512, "must have at most 512 bytes")
@@ -49,9 +58,9 @@ export const documentId = text
 export const vectorField = z.custom<unknown>().meta({ type: "array", items: { type: "number" } });
 export const objectField = z.custom<unknown>().meta({ type: "object", additionalProperties: true });
 
-/** A larger text is a single document, so it can have only the values of one vector and its metadata. */
+/** A larger text is a single document, so it can have only the values of its vectors and its metadata. */
 export const smallBodyBytes = 1024 * 1024;
-export const documentShape = { values: 100_000 };
+export const documentShape = { values: 300_000 };
 
 /**
  * Parses the body only once if it is valid.
@@ -64,6 +73,16 @@ export function parseJsonBody(body: Buffer): unknown {
     // The next step accepts a byte order mark, and explains every other fault.
   }
   return JSON.parse(decodeJsonText(body));
+}
+
+/**
+ * Like {@link parseJsonBody}, and returns integers beyond 2^53 as bigints.
+ * @param values the limit for a body that has such an integer
+ */
+export function parseExactBody(body: Buffer, values = 1_000_000): unknown {
+  if (!hasLongInteger(body.toString("latin1"))) return parseJsonBody(body);
+  checkShape(body, { depth: 100, values });
+  return parseExact(decodeJsonText(body));
 }
 
 export function toFaults({ issues }: z.ZodError): FieldFault[] {

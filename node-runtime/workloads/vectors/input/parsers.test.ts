@@ -45,7 +45,7 @@ test("a batch that is split while it arrives has the same result as one that is 
     }
   };
   const parseInChunks = (body: Buffer, size: number) => {
-    const splitter = new BatchSplitter(options.maxBatchSize);
+    const splitter = new BatchSplitter({ kind: "batch", maxBatchSize: options.maxBatchSize });
     const texts = [];
     for (let at = 0; at < body.length; at += size) texts.push(...splitter.push(body.subarray(at, at + size)));
     return { ...parseWrite(splitter.end(), options), ...parseBatchPart(texts, 0, options) };

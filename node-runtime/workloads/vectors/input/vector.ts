@@ -1,5 +1,7 @@
 /** Validates vectors. One NaN or infinite distance would disorder the results of every search. */
-import type { Collection } from "../types.ts";
+import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
+import { encodeSparse, type StoredDocument } from "../layout.ts";
+import type { Collection, SparseVector } from "../types.ts";
 import { describeValue, type FieldFault } from "./fields.ts";
 
 export const maxDimension = 65_535;
@@ -19,11 +21,45 @@ export function parseVector(value: unknown): Float32Array | FieldFault {
   const vector = new Float32Array(value.length);
   for (let at = 0; at < value.length; at += 1) {
     const item: unknown = value[at];
-    if (typeof item !== "number") return { field: `[${at}]`, message: `must be a number, got ${describeValue(item)}` };
-    vector[at] = item;
+    if (typeof item !== "number" && typeof item !== "bigint")
+      return { field: `[${at}]`, message: `must be a number, got ${describeValue(item)}` };
+    vector[at] = Number(item);
     if (!Number.isFinite(vector[at])) return { field: `[${at}]`, message: `must be finite as a float32, got ${item}` };
   }
   return vector;
+}
+
+export function parseSparseVector(value: unknown): SparseVector | FieldFault {
+  const { indices, values, ...others } = isMap(value) ? value : {};
+  if (!Array.isArray(indices) || !Array.isArray(values) || Object.keys(others).length > 0)
+    return { field: "", message: "must be an object with the arrays indices and values" };
+  if (indices.length !== values.length) return { field: "", message: "must have as many values as indices" };
+  const weights = values.length === 0 ? new Float32Array() : parseVector(values);
+  if ("message" in weights) return { ...weights, field: `.values${weights.field}` };
+  const invalid = indices.findIndex((index) => typeof index !== "number" || index >>> 0 !== index);
+  if (invalid !== -1) return { field: `.indices[${invalid}]`, message: "must be an unsigned 32-bit integer" };
+  const unsorted = Uint32Array.from(indices as number[]);
+  if (new Set(unsorted).size < unsorted.length) return { field: ".indices", message: "must be unique" };
+  const order = [...unsorted.keys()].sort((left, right) => (unsorted[left] as number) - (unsorted[right] as number));
+  return { indices: unsorted.sort(), values: Float32Array.from(order, (at) => weights[at] as number) };
+}
+
+/** Parses the sparse vectors of a document, by name. */
+export function parseSparseVectors(named: readonly [string, unknown][]): Pick<StoredDocument, "sparse"> | FieldFault {
+  const encoded: [string, string][] = [];
+  for (const [name, value] of named) {
+    const vector = parseSparseVector(value);
+    if ("message" in vector) return { ...vector, field: `.${name.slice(0, 64)}${vector.field}` };
+    encoded.push([name, encodeSparse(vector)]);
+  }
+  return encoded.length === 0 ? {} : { sparse: Object.fromEntries(encoded) };
+}
+
+/** Returns an error message unless the collection has a sparse vector with each name. */
+export function checkSparseNames(names: readonly string[], collection: Collection): string | undefined {
+  const unknown = names.find((name) => !Object.hasOwn(collection.sparseVectors ?? {}, name));
+  if (unknown === undefined) return undefined;
+  return `collection ${collection.name} has no sparse vector named ${JSON.stringify(unknown.slice(0, 200))}`;
 }
 
 /** Words the error for a vector with the wrong number of dimensions. */

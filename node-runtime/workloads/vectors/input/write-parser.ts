@@ -10,7 +10,6 @@ import { smallBodyBytes } from "./fields.ts";
 import {
   type ParsedWrite,
   type ParseOptions,
-  listFields,
   type DocumentError,
   type DocumentInput,
   type ParsedItems,
@@ -44,7 +43,7 @@ export class WriteParser {
     chunks: AsyncIterable<Buffer>,
     options: ParseOptions,
   ): Promise<{ items: ParsedItems; envelope: Buffer }> {
-    const splitter = new BatchSplitter(options.maxBatchSize, listFields[options.kind]);
+    const splitter = new BatchSplitter(options);
     const documents: DocumentInput[] = [];
     const errors: DocumentError[] = [];
     let texts: (Buffer | null)[] = [];

@@ -1,7 +1,8 @@
 /** The SQLite file of the search index. It contains only copies of the store's data, so it can be deleted at any time. */
 import { DatabaseSync, type SQLInputValue, type StatementSync } from "node:sqlite";
 import { LRUCache } from "lru-cache";
-import { hasObject } from "../match-filter.ts";
+import { hasObject, matchesFilter } from "../match-filter.ts";
+import type { Filter } from "../types.ts";
 
 /** Increase it if the tables, the tokenizer or the terms change. An index with a different version is rebuilt. */
 export const indexVersion = 2;
@@ -35,11 +36,25 @@ const schema = `
     collection INTEGER, field BLOB, value BLOB, key INTEGER, PRIMARY KEY (collection, field, value, key)
   ) WITHOUT ROWID;
   CREATE INDEX IF NOT EXISTS terms_by_key ON terms (key, field, value);
+  CREATE TABLE IF NOT EXISTS sparse_vectors (
+    key INTEGER, name TEXT, collection INTEGER NOT NULL, vector TEXT NOT NULL, PRIMARY KEY (key, name)
+  );
+  CREATE INDEX IF NOT EXISTS sparse_vectors_by_name ON sparse_vectors (collection, name);
+  CREATE TABLE IF NOT EXISTS postings (
+    collection INTEGER, name TEXT, dimension INTEGER, key INTEGER, weight REAL NOT NULL,
+    PRIMARY KEY (collection, name, dimension, key)
+  ) WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS snapshots (
     collection INTEGER PRIMARY KEY, watermark INTEGER NOT NULL, header TEXT NOT NULL, state TEXT NOT NULL
   );
   -- The keys in a snapshot that have been removed since it was saved.
   CREATE TABLE IF NOT EXISTS removed (collection INTEGER, key INTEGER, PRIMARY KEY (collection, key)) WITHOUT ROWID;
+`;
+
+/** Dates with a space before the zone were not indexed at first. Without its digest, a document is copied from the store again. */
+const reindexDates = `
+  UPDATE documents SET digest = '' WHERE metadata GLOB '*[0-9] [-+UZz]*' OR metadata GLOB '*[0-9]UTC*';
+  PRAGMA user_version = 1;
 `;
 
 export class IndexDatabase {
@@ -58,6 +73,13 @@ export class IndexDatabase {
       PRAGMA temp_store = MEMORY;
       ${schema}
     `);
+    if (this.get<[number]>("PRAGMA user_version")?.[0] === 0) this.exec(reindexDates);
+    const filters = new LRUCache<string, Filter>({ max: 100, memoMethod: (json) => JSON.parse(json) as Filter });
+    this.#database.function("matches_filter", (filter, metadata, content) => {
+      const text = typeof content === "string" ? (JSON.parse(content) as string) : (content as Uint8Array | null);
+      const fields = JSON.parse(metadata as string) as object;
+      return Number(matchesFilter(filters.memo(filter as string), fields, "some", "", text));
+    });
     this.#database.function("has_object", (metadata, field) =>
       Number(hasObject(JSON.parse(metadata as string) as object, JSON.parse(field as string) as string)),
     );

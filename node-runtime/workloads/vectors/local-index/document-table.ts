@@ -1,10 +1,12 @@
 /** The rows of one collection: documents, vectors, metadata terms and keywords. */
 import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { decodeDocument, readContent, type StoredDocument, toBytes, toVector } from "../layout.ts";
 import type { Filter } from "../types.ts";
 import { joiners, tokenize } from "../tokenizer.ts";
 import type { IndexDatabase } from "./database.ts";
 import type { DocumentChange, ListQuery } from "./protocol.ts";
+import { SparseIndex } from "./sparse-index.ts";
 import { type Condition, listTerms, toCondition } from "./terms.ts";
 
 /** What a series of changes did to the vectors, which the graph must follow. */
@@ -19,6 +21,7 @@ export type ListedRow = [key: number, id: string, revision: number];
 
 export class DocumentTable {
   readonly number: number;
+  readonly sparse: SparseIndex;
   counts = { documents: 0, vectors: 0, bytes: 0 };
   /** No vector has a greater key. */
   lastVectorKey = 0;
@@ -35,6 +38,7 @@ export class DocumentTable {
     this.#database = database;
     this.number = number;
     this.#keywords = `keywords_${number}`;
+    this.sparse = new SparseIndex(database, number);
     this.reload();
   }
 
@@ -47,6 +51,7 @@ export class DocumentTable {
     this.lastVectorKey =
       database.get<[number | null]>("SELECT max(key) FROM vectors WHERE collection = ?", this.number)?.[0] ?? 0;
     this.#hasKeywords = database.all(`PRAGMA table_info(${this.#keywords})`).length > 0;
+    this.sparse.reload();
   }
 
   saveCounts(): void {
@@ -97,6 +102,7 @@ export class DocumentTable {
     this.counts.documents += 1;
     this.counts.bytes += bytes;
     this.#indexFields(key, document.fields, readContent(document.content));
+    this.sparse.add(key, document.sparse);
     if (keptKey === null && document.vector !== null) {
       this.#database.run("INSERT INTO vectors VALUES (?, ?, ?)", key, this.number, toBytes(document.vector));
       this.counts.vectors += 1;
@@ -106,7 +112,8 @@ export class DocumentTable {
     return true;
   }
 
-  #equals(key: number, { content, metadata, vector }: StoredDocument): boolean {
+  #equals(key: number, { content, metadata, vector, sparse }: StoredDocument): boolean {
+    if (!isDeepStrictEqual(this.sparse.read(key), sparse)) return false;
     const row = this.read(key, false)?.document;
     return (
       row?.metadata === metadata && readContent(row.content) === readContent(content) && this.#hasVector(key, vector)
@@ -137,6 +144,7 @@ export class DocumentTable {
     database.run("DELETE FROM documents WHERE key = ?", key);
     database.run("DELETE FROM terms WHERE key = ?", key);
     if (this.#hasKeywords) database.run(`DELETE FROM ${this.#keywords} WHERE rowid = ?`, key);
+    this.sparse.remove(key);
     this.changes += 1;
     this.counts.documents -= 1;
     this.counts.bytes -= bytes;
@@ -155,6 +163,7 @@ export class DocumentTable {
   purge(): boolean {
     const database = this.#database;
     const keys = database.column<number>("SELECT key FROM documents WHERE collection = ? LIMIT 200", this.number);
+    for (const key of keys) this.sparse.remove(key);
     for (const table of ["documents", "terms", "vectors"]) {
       database.run(`DELETE FROM ${table} WHERE key IN (SELECT value FROM json_each(?))`, JSON.stringify(keys));
     }
@@ -169,7 +178,8 @@ export class DocumentTable {
     const row = this.#database.get<[string, string, StoredDocument["content"]]>(sql, key);
     if (row === undefined) return undefined;
     const content = typeof row[2] === "string" ? (JSON.parse(row[2]) as string) : row[2];
-    return { id: row[0], document: { metadata: row[1], content, vector: includeVector ? this.readVector(key) : null } };
+    const vectors = includeVector ? { vector: this.readVector(key), sparse: this.sparse.read(key) } : { vector: null };
+    return { id: row[0], document: { metadata: row[1], content, ...vectors } };
   }
 
   readVector(key: number): Float32Array | null {
@@ -201,15 +211,19 @@ export class DocumentTable {
 
   /** Counts the terms that match one condition, up to `limit`. */
   countTerms(filter: Filter, limit: number): number {
-    const { sql, values } = toCondition(filter, this.number, "set");
+    const { sql, values } = this.#toCondition(filter, "set");
     return this.#database.get<[number]>(`SELECT count(*) FROM (${sql} LIMIT ?)`, ...values, limit)?.[0] ?? 0;
   }
 
   /** With a condition on the collection too, SQLite might read all of its rows. */
   #restrict(filter: Filter | null): Condition {
     if (filter === null) return { sql: "collection = ?", values: [this.number] };
-    const { sql, values } = toCondition(filter, this.number, "set");
+    const { sql, values } = this.#toCondition(filter, "set");
     return { sql: `key IN (${sql})`, values };
+  }
+
+  #toCondition(filter: Filter, access: "probe" | "set"): Condition {
+    return toCondition(filter, this.number, access, this.#hasKeywords ? this.#keywords : undefined);
   }
 
   countExisting(ids: readonly string[]): number {
@@ -230,7 +244,7 @@ export class DocumentTable {
 
   /** Yields for each key whether it matches the filter, as 0 or 1. */
   probe(keys: readonly number[], filter: Filter): Iterable<[matches: number]> {
-    const { sql, values } = toCondition(filter, this.number, "probe");
+    const { sql, values } = this.#toCondition(filter, "probe");
     const query = `SELECT iif(${sql}, 1, 0) FROM (SELECT value AS key FROM json_each(?)) d`;
     return this.#database.iterate(query, ...values, JSON.stringify(keys));
   }

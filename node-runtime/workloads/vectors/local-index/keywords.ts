@@ -1,26 +1,16 @@
 /** Ranks the rows that match keywords by BM25. It reads in short steps, so that other requests run in between. */
 import { readContent } from "../layout.ts";
 import type { Pacer } from "../pacer.ts";
-import type { Hit } from "../ranking.ts";
-import { createPhraseMatcher, includesAll, splitWords, tokenize, tokenizeQuery } from "../tokenizer.ts";
+import { byScore, type Hit } from "../ranking.ts";
+import { createContentTest, splitWords, tokenizeQuery } from "../tokenizer.ts";
 import type { KeywordMatch } from "../types.ts";
 import type { DocumentTable } from "./document-table.ts";
 import type { Matcher } from "./matching.ts";
-
-/** FTS5 counts the matches of all terms before it returns a row, and then visits all terms for each row. */
-const termsPerStatement = 64;
+import { combine, termsPerStatement } from "./terms.ts";
 
 const hitsPerStep = 2_000;
 
 type Steps = AsyncGenerator<Hit<number>[], void>;
-
-export function createContentTest(query: string, match: KeywordMatch): (content: string) => boolean {
-  if (match === "phrase") return createPhraseMatcher(query);
-  const terms = tokenizeQuery(query, match);
-  if (match === "all") return (content) => includesAll(tokenize(content), terms);
-  const wanted = new Set(terms);
-  return (content) => tokenize(content).some((term) => wanted.has(term));
-}
 
 export class KeywordSearch {
   readonly #table: DocumentTable;
@@ -144,13 +134,4 @@ export class KeywordSearch {
       this.#table.moveListeners.delete(onMove);
     }
   }
-}
-
-/** Quoting disables FTS5's operators. No term contains a quote. */
-function combine(terms: readonly string[], operator: "AND" | "OR"): string {
-  return terms.map((term) => `"${term}"`).join(` ${operator} `);
-}
-
-function byScore(left: Hit<number>, right: Hit<number>): number {
-  return right.score - left.score || left.key - right.key;
 }

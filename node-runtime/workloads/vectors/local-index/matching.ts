@@ -1,8 +1,10 @@
 /** Finds the rows that match a filter. It reads in short steps, so that other requests run in between. */
+import { countValues } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { Pacer } from "../pacer.ts";
 import type { Filter } from "../types.ts";
 import type { DocumentTable, ListedRow } from "./document-table.ts";
 import type { ListQuery } from "./protocol.ts";
+import { toKeywordQuery } from "./terms.ts";
 
 /** A statement that reads this many rows takes a few milliseconds. */
 const rowsPerStep = 2_000;
@@ -37,14 +39,15 @@ export class Matcher {
   async select<Item>(items: readonly Item[], getKey: (item: Item) => number, limit = Infinity): Promise<Item[]> {
     if (this.#filter === null) return items.slice(0, limit);
     const selected: Item[] = [];
+    // Binding a long filter can take a whole slice.
+    const minRows = minRowsPerStep + (countValues(this.#filter) >> 4);
     for (let start = 0; start < items.length && selected.length < limit;) {
       for (const [matches] of this.#table.probe(
         items.slice(start, start + rowsPerStep / 2).map(getKey),
         this.#filter,
       )) {
         if (matches === 1) selected.push(items[start] as Item);
-        // Binding a long filter can take a whole slice.
-        if (((start += 1) % minRowsPerStep === 0 && this.#pacer.isDue) || selected.length === limit) break;
+        if (((start += 1) % minRows === 0 && this.#pacer.isDue) || selected.length === limit) break;
       }
       if (this.#pacer.isDue) await this.#pacer.pause();
     }
@@ -109,6 +112,7 @@ export class Matcher {
 
   async #narrow(filter: Filter | null, maxCount: number): Promise<Candidates | undefined> {
     if (filter === null || filter.operator === "not" || filter.operator === "except" || maxCount < 0) return undefined;
+    if (filter.operator === "content" && toKeywordQuery(filter.condition) === undefined) return undefined;
     if (this.#pacer.isDue) await this.#pacer.pause();
     if (!("filters" in filter)) {
       const count = this.#table.countTerms(filter, maxCount + 1);

@@ -55,7 +55,7 @@ export class NearestSearch {
     const { graph, table } = this.#index;
     const { filter } = this.#query;
     const { matcher } = this.#options;
-    if (graph === undefined) return this.#scan(matcher.listVectorKeys(0));
+    if (graph === undefined || this.#query.exact === true) return this.#scan(matcher.listVectorKeys(0));
     const { watermark, duplicates } = graph;
     const { dissolved } = duplicates;
     const hasBacklog = watermark < table.lastVectorKey;

@@ -1,5 +1,5 @@
 /** The messages between the node and the thread of its search index. */
-import type { Collection, DocumentView, Filter, KeywordMatch } from "../types.ts";
+import type { Collection, DocumentView, Filter, KeywordMatch, SparseVector } from "../types.ts";
 
 export type { GraphShape } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 
@@ -20,12 +20,16 @@ export interface DocumentPage {
 export interface IndexQuery {
   readonly uid: string;
   readonly vector: Float32Array | null;
+  /** Whether the vector is compared with every document instead of searched in the graph. */
+  readonly exact?: boolean | undefined;
+  /** If it is set, there is neither a vector nor text. */
+  readonly sparse?: (SparseVector & { readonly name: string }) | undefined;
   readonly text: string | null;
   readonly match: KeywordMatch;
   readonly filter: Filter | null;
   readonly offset: number;
   readonly limit: number;
-  /** How many documents are ranked. All pages after the first use the same depth, so that they do not overlap. */
+  /** How many documents are ranked at most. */
   readonly depth: number;
   readonly ef: number;
   /** The weight of the vector score if there is both a vector and text. */

@@ -4,9 +4,10 @@ import { readContent, type StoredDocument } from "../layout.ts";
 import { Pacer } from "../pacer.ts";
 import type { DocumentView } from "../types.ts";
 import { toScores } from "../distance.ts";
-import { rank, renderScores } from "../ranking.ts";
-import { DocumentList, renderDocument } from "../render.ts";
-import { createContentTest, KeywordSearch } from "./keywords.ts";
+import { type Hit, rank, renderScores } from "../ranking.ts";
+import { DocumentList, renderDocument, renderHit } from "../render.ts";
+import { createContentTest } from "../tokenizer.ts";
+import { KeywordSearch } from "./keywords.ts";
 import { Matcher } from "./matching.ts";
 import type { CollectionIndex } from "./collection-index.ts";
 import { NearestSearch, NeedsLock, type SearchOptions } from "./nearest.ts";
@@ -22,21 +23,23 @@ export async function runQuery(index: CollectionIndex, query: IndexQuery, option
   const { table } = index;
   const { changes } = table;
   const matcher = new Matcher(table, filter, pacer);
-  const hits = await rank(query, {
-    byKeyword: (text, depth, match) => new KeywordSearch(table, matcher, pacer).run(text, depth, match),
-    byVector: async (vector, depth) => {
-      const neighbors = await new NearestSearch(index, { ...query, depth }, vector, {
-        threads: options.threads,
-        matcher,
-        pacer,
-      }).run();
-      return neighbors.map(({ key, distance }) => ({ key, ...toScores(distance, index.collection.distance) }));
-    },
-  });
+  const hits = query.sparse
+    ? await rankSparse(index, query.sparse, Math.min(offset + limit, query.depth), matcher, pacer)
+    : await rank(query, {
+        byKeyword: (text, depth, match) => new KeywordSearch(table, matcher, pacer).run(text, depth, match),
+        byVector: async (vector, depth) => {
+          const neighbors = await new NearestSearch(index, { ...query, depth }, vector, {
+            threads: options.threads,
+            matcher,
+            pacer,
+          }).run();
+          return neighbors.map(({ key, distance }) => ({ key, ...toScores(distance, index.collection.distance) }));
+        },
+      });
   let hasKeywords: ((content: string) => boolean) | undefined;
   const stillMatches = ({ id, document }: { id: string; document: StoredDocument }): boolean => {
     if (matcher.recheck(id) === undefined) return false;
-    if (query.vector !== null) return true;
+    if (query.vector !== null || query.sparse !== undefined) return true;
     hasKeywords ??= createContentTest(query.text ?? "", query.match);
     return hasKeywords(readContent(document.content) ?? "");
   };
@@ -50,11 +53,27 @@ export async function runQuery(index: CollectionIndex, query: IndexQuery, option
       missing = true;
       continue;
     }
-    results.add(renderDocument(row.id, row.document, view, renderScores(hit)));
+    const scores = renderScores(hit);
+    results.add(view.omitsBody ? renderHit(row.id, scores) : renderDocument(row.id, row.document, view, scores));
     if (results.size === limit) return results.finish();
   }
   if (missing && !options.locked) throw new NeedsLock();
   return results.finish();
+}
+
+/** @throws NeedsLock, because a score could combine two revisions of a document */
+async function rankSparse(
+  { table, collection }: CollectionIndex,
+  vector: NonNullable<IndexQuery["sparse"]>,
+  depth: number,
+  matcher: Matcher,
+  pacer: Pacer,
+): Promise<Hit<number>[]> {
+  const { changes } = table.sparse;
+  const scored = await table.sparse.score(vector, collection.sparseVectors?.[vector.name]?.modifier === "idf", pacer);
+  const hits = await matcher.select(scored, ({ key }) => key, depth);
+  if (table.sparse.changes !== changes) throw new NeedsLock();
+  return hits;
 }
 
 /** @returns a JSON array, and the ID to continue after if there are more documents */

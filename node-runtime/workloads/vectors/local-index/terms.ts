@@ -2,7 +2,8 @@
 import { hash } from "node:crypto";
 import { listConditions } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { visitFields } from "../input/metadata.ts";
-import type { Filter, Scalar } from "../types.ts";
+import { tokenizeQuery } from "../tokenizer.ts";
+import type { FieldCondition, Filter, Scalar } from "../types.ts";
 
 type Term = string | number | Uint8Array;
 
@@ -29,6 +30,22 @@ export function listTerms(metadata: Readonly<Record<string, unknown>>): [field: 
 /** With more conditions, it is cheaper to read a row's terms once and to check all conditions on each. */
 const maxSubqueries = 4;
 
+/** FTS5 counts the matches of all terms before it returns a row, and then visits all terms for each row. */
+export const termsPerStatement = 64;
+
+/** Quoting disables FTS5's operators. No term contains a quote. */
+export function combine(terms: readonly string[], operator: "AND" | "OR"): string {
+  return terms.map((term) => `"${term}"`).join(` ${operator} `);
+}
+
+/** Returns a query of the keyword index that finds at least the content that meets the condition, if there is one. */
+export function toKeywordQuery(condition: FieldCondition): string | undefined {
+  if (condition.operator !== "text") return undefined;
+  const terms = tokenizeQuery(condition.text, condition.match);
+  if (terms.length === 0 || terms.length > termsPerStatement) return undefined;
+  return combine(terms, condition.match === "any" ? "OR" : "AND");
+}
+
 export interface Condition {
   readonly sql: string;
   readonly values: readonly Term[];
@@ -36,9 +53,16 @@ export interface Condition {
 
 /**
  * @param access `probe` returns a condition on the column `d.key`, which checks each row separately. `set` returns a query
- * for the keys of the matching terms, and supports none of `and`, `not` and `except`.
+ * for the keys of the matching terms, which are only candidates for a text match. It supports none of `and`, `not` and
+ * `except`, and `content` only with a {@link toKeywordQuery}.
+ * @param keywords the collection's keyword table, if any of its documents has had content
  */
-export function toCondition(filter: Filter, collection: number, access: "probe" | "set"): Condition {
+export function toCondition(
+  filter: Filter,
+  collection: number,
+  access: "probe" | "set",
+  keywords: string | undefined,
+): Condition {
   const values: Term[] = [];
   const bindTerm = (term: Term): string => {
     values.push(term);
@@ -52,6 +76,8 @@ export function toCondition(filter: Filter, collection: number, access: "probe" 
     if (access === "set") return `SELECT key FROM terms WHERE collection = ${collection} AND ${test}`;
     return isOnePass ? `count(*) FILTER (WHERE ${test})` : `EXISTS (SELECT 1 ${ownTerms} AND ${test})`;
   };
+  const evaluate = (part: Filter): string =>
+    `(SELECT matches_filter(${bindTerm(JSON.stringify(part))}, metadata, content) FROM documents WHERE key = d.key)`;
   const render = (part: Filter): string => {
     switch (part.operator) {
       case "and":
@@ -77,6 +103,20 @@ export function toCondition(filter: Filter, collection: number, access: "probe" 
       }
       case "exists":
         return select(`field = ${bind(part.field)}`);
+      case "text": {
+        const hasField = select(`field = ${bind(part.field)}`);
+        return access === "set" ? hasField : `(${hasField} AND ${evaluate(part)})`;
+      }
+      case "content": {
+        if (keywords === undefined) return select("FALSE");
+        const { condition } = part;
+        const query = toKeywordQuery(condition);
+        if (query === undefined) return evaluate(part);
+        const keys = `SELECT rowid FROM ${keywords} WHERE ${keywords} MATCH ${bindTerm(query)}`;
+        if (access === "set") return keys;
+        const hasWords = `EXISTS (${keys} AND rowid = d.key)`;
+        return "match" in condition && condition.match === "phrase" ? `(${hasWords} AND ${evaluate(part)})` : hasWords;
+      }
       case "in": {
         // With the plus sign, SQLite reads the row's few values instead of seeking each of the many given ones.
         const column = access === "probe" && part.values.length > 4 ? "+value" : "value";

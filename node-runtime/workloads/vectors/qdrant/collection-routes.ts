@@ -4,7 +4,7 @@ import type { FastifyInstance } from "fastify";
 import * as z from "zod";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { CollectionRequest } from "../collections.ts";
-import { collectionName, parseFields, vectorName } from "../input/fields.ts";
+import { collectionName, parseFields, sparseVectorsField, vectorName } from "../input/fields.ts";
 import { maxDimension } from "../input/vector.ts";
 import { invalidBody } from "../problems.ts";
 import type { VectorRouteDeps } from "../routes/common.ts";
@@ -31,9 +31,14 @@ const vectorParams = z.strictObject({
   memory: ignored,
 });
 
+const sparseParams = z.strictObject({
+  modifier: z.enum(["none", "idf"]).nullish(),
+  index: z.looseObject({ datatype: vectorParams.shape.datatype }).nullish(),
+});
+
 const createBody = z.strictObject({
   vectors: input.object.nullish(),
-  sparse_vectors: unsupported("sparse vectors"),
+  sparse_vectors: z.record(z.string(), sparseParams).nullish(),
   sharding_method: z.literal("auto", describeUnsupported("shard keys")).nullish(),
   strict_mode_config: z
     .looseObject({ enabled: z.literal(false, describeUnsupported("strict mode")).nullish() })
@@ -51,7 +56,11 @@ const createBody = z.strictObject({
   quantization_config: ignored,
 });
 
-const indexBody = z.strictObject({ field_name: z.string(), field_schema: ignored });
+const indexType = z.enum(["keyword", "integer", "float", "geo", "text", "bool", "datetime", "uuid"]);
+const indexBody = z.strictObject({
+  field_name: z.string().max(512),
+  field_schema: z.union([indexType, z.looseObject({ type: indexType }).transform(({ type }) => type)]).nullish(),
+});
 
 const aliasBody = z.strictObject({
   actions: input.list
@@ -74,20 +83,35 @@ const aliasBody = z.strictObject({
     ),
 });
 
-function parseCreate(name: string, { vectors }: z.output<typeof createBody>): CollectionRequest {
+function parseCreate(
+  name: string,
+  { vectors, sparse_vectors: sparse }: z.output<typeof createBody>,
+): CollectionRequest {
   const [fault] = collectionName.safeParse(name).error?.issues ?? [];
   if (fault !== undefined) throw new ApiProblem("invalid-request", `the name of a collection ${fault.message}`);
   const isNamed = Object.values(vectors ?? {}).every(isMap);
   const [first, second] = Object.entries(isNamed ? (vectors ?? {}) : { "": vectors });
-  if (second !== undefined) throw invalidBody("vectors", describeUnsupported("multiple vectors per point"));
-  if (first === undefined) throw invalidBody("vectors", describeUnsupported("collections without a dense vector"));
+  if (second !== undefined) throw invalidBody("vectors", describeUnsupported("multiple dense vectors per point"));
+  const definitions = Object.entries(sparse ?? {}).map(([each, { modifier }]) => [
+    each,
+    modifier === "idf" ? { modifier } : {},
+  ]);
+  const sparseVectors = parseFields(sparseVectorsField, Object.fromEntries(definitions));
+  // Qdrant's clients send their own vectors, which the node's model would not be comparable with.
+  const common = { name, sparseVectors, embed: false };
+  if (first === undefined && definitions.length > 0) return { ...common, dimension: 0, distance: "dot" };
+  if (first === undefined) throw invalidBody("vectors", describeUnsupported("collections without vectors"));
+  if (Object.hasOwn(sparseVectors, first[0]))
+    throw invalidBody("sparse_vectors", "must not have the name of the dense vector");
   const { size, distance } = parseFields(vectorParams, first[1]);
   const named = first[0] === "" ? undefined : parseFields(vectorName, first[0]);
-  // Qdrant's clients send their own vectors, which the node's model would not be comparable with.
-  return { name, dimension: size, distance: distances[distance], vectorName: named, embed: false };
+  return { ...common, dimension: size, distance: distances[distance], vectorName: named };
 }
 
-export function collectionRoutes(app: FastifyInstance, { collections, reader, settings }: VectorRouteDeps): void {
+export function collectionRoutes(
+  app: FastifyInstance,
+  { collections, payloadIndexes, reader, settings }: VectorRouteDeps,
+): void {
   const options = http.routeOptions();
   app.get("/collections", options, async (request, reply) => {
     const names = await reader.listNames(request.holderLimits, undefined);
@@ -103,26 +127,30 @@ export function collectionRoutes(app: FastifyInstance, { collections, reader, se
     const { status, documents, vectors } = await reader.getCollection(target.scope, collection.name, target.level);
     const distance = Object.entries(distances).find(([, native]) => native === collection.distance)?.[0];
     const params = { size: collection.dimension, distance };
-    const { m = 0, efConstruction = 0 } = settings().index.shape ?? {};
+    const dense = collection.vectorName === undefined ? params : { [collection.vectorName]: params };
+    const indexes = Object.entries(collection.payloadIndexes ?? {});
+    const { m = 0, efConstruction = 4 } = settings().index.shape ?? {};
     return http.sendResult(reply, {
       status: status === "ready" ? "green" : "yellow",
       optimizer_status: "ok",
       points_count: documents,
       indexed_vectors_count: vectors,
-      // The clients require the fields that are 0 here.
+      // The clients require these fields, which have the least values that Qdrant allows.
       segments_count: 0,
       config: {
-        params: { vectors: collection.vectorName === undefined ? params : { [collection.vectorName]: params } },
-        hnsw_config: { m, ef_construct: efConstruction, full_scan_threshold: 0 },
+        params: { vectors: collection.dimension === 0 ? {} : dense, sparse_vectors: collection.sparseVectors },
+        hnsw_config: { m, ef_construct: efConstruction, full_scan_threshold: 10 },
         optimizer_config: {
           deleted_threshold: 0,
-          vacuum_min_vector_number: 0,
+          vacuum_min_vector_number: 100,
           default_segment_number: 0,
           flush_interval_sec: 0,
         },
-        wal_config: { wal_capacity_mb: 0, wal_segments_ahead: 0 },
+        wal_config: { wal_capacity_mb: 1, wal_segments_ahead: 0 },
       },
-      payload_schema: {},
+      payload_schema: Object.fromEntries(
+        indexes.map(([field, type]) => [field, { data_type: type, points: documents }]),
+      ),
     });
   });
   app.put(collectionPath, options, async (request, reply) => {
@@ -140,14 +168,16 @@ export function collectionRoutes(app: FastifyInstance, { collections, reader, se
     }
     return http.sendResult(reply, true);
   });
-  // Every field is always indexed, so there is nothing to create or to delete.
+  // Every field is always indexed. The indexes are only recorded, because clients check for them.
   app.put(`${collectionPath}/index`, options, async (request, reply) => {
-    http.parseBody(indexBody, request);
-    await PointReader.open(reader, http.toReadRequest(request));
+    const { field_name: field, field_schema: type } = http.parseBody(indexBody, request);
+    const { scope, name } = http.toReadRequest(request);
+    await payloadIndexes.set(scope, name, field, type ?? "keyword");
     return http.sendResult(reply, completed);
   });
-  app.delete(`${collectionPath}/index/:field`, options, async (request, reply) => {
-    await PointReader.open(reader, http.toReadRequest(request));
+  app.delete<{ Params: { field: string } }>(`${collectionPath}/index/:field`, options, async (request, reply) => {
+    const { scope, name } = http.toReadRequest(request);
+    await payloadIndexes.set(scope, name, request.params.field, null);
     return http.sendResult(reply, completed);
   });
 }

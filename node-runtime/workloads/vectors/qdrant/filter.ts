@@ -1,27 +1,41 @@
 /** Translates Qdrant's filters. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
-import { isDateField, parseDate, toDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
+import {
+  fromDateField,
+  isDateField,
+  parseDate,
+  toDateField,
+  toIntegerTerm,
+} from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
 import {
   allOf,
   checkScalar,
+  countValues,
   filterLimits,
   listConditions,
+  mapConditions,
 } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import { invalidBody } from "../problems.ts";
-import type { Bound, Filter, Scalar } from "../types.ts";
-import { maxIds, parseIds } from "./ids.ts";
+import type { Bound, FieldCondition, Filter, KeywordMatch, Scalar } from "../types.ts";
+import { parseIds } from "./ids.ts";
 import { describeUnsupported, quote } from "./input.ts";
 import { parsePath } from "./paths.ts";
-import { textFields } from "./payload.ts";
+import { showsContentIn, textFields } from "./payload.ts";
 
 const unsupportedFields = new Map([
   ...["geo_bounding_box", "geo_radius", "geo_polygon"].map((name) => [name, "geo filters"] as const),
-  ...["text", "text_any", "phrase", "prefix", "substring"].map(
-    (name) => [name, "text matches in filters; search by keyword with POST /api/v1/search"] as const,
-  ),
-  ...["min_should", "nested", "values_count", "has_vector", "slice"].map(
+  ...["min_should", "nested", "values_count", "has_vector", "slice", "prefix", "substring"].map(
     (name) => [name, `${name} in filters`] as const,
   ),
+]);
+
+/** Qdrant has no limits. With these, a filter fits into one statement of SQLite. */
+const limits = { conditions: 500, values: 20_000, depth: 16 };
+
+const textMatches = new Map<string, KeywordMatch>([
+  ["text", "all"],
+  ["text_any", "any"],
+  ["phrase", "phrase"],
 ]);
 
 const rangeOperators = { gt: ">", gte: ">=", lt: "<", lte: "<=" } as const;
@@ -33,20 +47,18 @@ const not = (filter: Filter): Filter => ({ operator: "not", filter });
  * @throws ApiProblem
  */
 export function parseFilter(value: unknown): Filter | null {
-  const path = "filter";
-  const filter = value === undefined || value === null ? null : parseClauses(value, path, 0);
-  const conditions = listConditions(filter);
-  const values = conditions.reduce((sum, each) => sum + ("values" in each ? each.values.length : 0), 0);
-  const ids = conditions.reduce((sum, each) => sum + ("ids" in each ? each.ids.length : 0), 0);
-  if (conditions.length > filterLimits.conditions || values > filterLimits.values) {
-    throw invalidBody(
-      path,
-      `must have at most ${filterLimits.conditions} conditions and ${filterLimits.values} values`,
-    );
-  }
-  // A UUID can stand for two IDs.
-  if (ids > 2 * maxIds) throw invalidBody(path, `must have at most ${maxIds} IDs`);
-  return filter;
+  const parsed = value === undefined || value === null ? null : parseClauses(value, "filter", 0);
+  const filter = parsed && mapConditions(parsed, includeContent);
+  if (listConditions(filter).length <= limits.conditions && countValues(filter) <= limits.values) return filter;
+  throw invalidBody("filter", `must have at most ${limits.conditions} conditions, and ${limits.values} values and IDs`);
+}
+
+/** A text field of a payload is in either the metadata or the content. */
+function includeContent(condition: FieldCondition): Filter {
+  const field = fromDateField(condition.field);
+  if (!textFields.includes(field)) return condition;
+  const inContent: Filter = { operator: "and", filters: [showsContentIn(field), { operator: "content", condition }] };
+  return { operator: "or", filters: [condition, inContent] };
 }
 
 /** Returns the fields that are not null. */
@@ -61,7 +73,7 @@ function readFields(value: unknown, path: string, known: readonly string[]): Par
 }
 
 function parseClauses(value: unknown, path: string, depth: number): Filter | null {
-  if (depth > filterLimits.depth) throw invalidBody(path, `is nested more than ${filterLimits.depth} levels deep`);
+  if (depth > limits.depth) throw invalidBody(path, `is nested more than ${limits.depth} levels deep`);
   const clauses = readFields(value, path, ["must", "should", "must_not"]);
   const read = (name: string): Filter[] =>
     [clauses[name] ?? []].flat().map((item, at) => parseCondition(item, `${path}.${name}[${at}]`, depth));
@@ -111,24 +123,40 @@ function parseKey(value: unknown, path: string): string {
     .filter((step) => step !== null)
     .join(".");
   if (isDateField(field)) throw invalidBody(path, "is reserved");
-  if (!textFields.includes(field)) return field;
-  throw invalidBody(
-    path,
-    describeUnsupported(`filters on the text field ${field}; search by keyword with POST /api/v1/search`),
-  );
+  return field;
+}
+
+/** Parses the key of `group_by` or `order_by`. */
+export function parseMetadataKey(value: unknown, path: string): string {
+  const field = parseKey(value, path);
+  if (textFields.includes(field)) throw invalidBody(path, describeUnsupported(`the text field ${field} here`));
+  return field;
 }
 
 function parseMatch(field: string, value: unknown, path: string): Filter {
-  const [name, operand] = readOnly(readFields(value, path, ["value", "any", "except"]), path);
+  const [name, operand] = readOnly(readFields(value, path, ["value", "any", "except", ...textMatches.keys()]), path);
   const at = `${path}.${name}`;
-  const values = (name === "value" ? [operand] : readList(operand, at)).map((item) => {
-    const isValid = typeof item === "string" || typeof item === "boolean" || Number.isInteger(item);
-    const fault =
-      checkScalar(item) ?? (isValid ? undefined : `must be a string, an integer or a boolean, got ${quote(item)}`);
-    if (fault !== undefined) throw invalidBody(at, fault);
-    return item as Scalar;
-  });
-  return name === "except" ? { operator: "except", field, values } : { operator: "in", field, values };
+  const match = textMatches.get(name);
+  if (match !== undefined) {
+    if (typeof operand === "string" && operand.length <= filterLimits.textLength)
+      return { operator: "text", field, text: operand, match };
+    throw invalidBody(at, `must be a string of at most ${filterLimits.textLength} characters`);
+  }
+  const items = name === "value" ? [operand] : readList(operand, at);
+  const isLong = (item: unknown): item is bigint => typeof item === "bigint" && name !== "except";
+  const values = items
+    .filter((item) => !isLong(item))
+    .map((item) => {
+      const isValid = typeof item === "string" || typeof item === "boolean" || Number.isInteger(item);
+      const fault =
+        checkScalar(item) ?? (isValid ? undefined : `must be a string, an integer or a boolean, got ${quote(item)}`);
+      if (fault !== undefined) throw invalidBody(at, fault);
+      return item as Scalar;
+    });
+  if (name === "except") return { operator: "except", field, values };
+  const terms = items.filter(isLong).map((item) => toIntegerTerm(field, item));
+  const long = terms.map(([term, digits]): Filter => ({ operator: "in", field: term, values: [digits] }));
+  return anyOf([{ operator: "in", field, values }, ...long]) as Filter;
 }
 
 function parseRange(field: string, value: unknown, path: string): Filter {

@@ -2,8 +2,9 @@
 import type { FastifyContextConfig, FastifyReply, FastifyRequest, RouteShorthandOptions } from "fastify";
 import type * as z from "zod";
 import { type JsonParts, sendJsonParts } from "../../../http/send-json.ts";
+import { maxQdrantBytes } from "../input/batch-splitter.ts";
 import { parseFields } from "../input/fields.ts";
-import { getRawBody, sendChunks } from "../routes/common.ts";
+import { getRawBody, sendChunks, type VectorRouteDeps } from "../routes/common.ts";
 import { parseJson } from "./input.ts";
 import type { ReadRequest } from "./point-reader.ts";
 
@@ -16,18 +17,29 @@ export function routeOptions(config: FastifyContextConfig = {}): Pick<RouteShort
   return { schema: { hide: true }, config: { ...config, bare: true } };
 }
 
+/** For bodies with IDs, filters or query vectors. Large ones share the memory of write requests, and wait for it. */
+export function largeBodyOptions(
+  { settings, admission }: Pick<VectorRouteDeps, "settings" | "admission">,
+  config: FastifyContextConfig,
+): Pick<RouteShorthandOptions, "schema" | "config" | "bodyLimit" | "onRequest"> {
+  const { maxBody } = settings().writes;
+  const bodyLimitOption = maxBody < maxQdrantBytes ? "vectors.writes.max_body" : "the Qdrant API";
+  const bodyLimit = Math.min(maxBody, maxQdrantBytes);
+  return { ...routeOptions({ ...config, bodyLimitOption }), bodyLimit, onRequest: admission.hook(false) };
+}
+
 /** @throws ApiProblem */
 export function parseBody<Schema extends z.ZodType>(schema: Schema, request: FastifyRequest): z.output<Schema> {
   return parseFields(schema, parseJson(getRawBody(request)));
 }
 
-/** Qdrant's default consistency is one replica. Here it is vectors.read_consistency, and a request can only raise it. */
+/** Qdrant's default consistency is one replica. Here it is vectors.read_consistency. */
 export function toReadRequest({ holderLimits, params, query }: FastifyRequest): ReadRequest {
-  const { consistency = "1" } = query as { consistency?: unknown };
+  const { consistency } = query as { consistency?: unknown };
   return {
     scope: holderLimits,
     name: (params as { name: string }).name,
-    level: consistency === "1" ? undefined : "quorum",
+    level: consistency === undefined ? undefined : consistency === "1" || consistency === "one" ? "one" : "quorum",
   };
 }
 

@@ -5,8 +5,8 @@ import { quote } from "./input.ts";
 
 export const maxInteger = 2n ** 64n - 1n;
 
-/** The IDs in one request or filter. */
-export const maxIds = 10_000;
+/** The points in one request. */
+export const maxIds = 100_000;
 
 const uuid = /^(?:urn:uuid:|\{)?([\da-f]{8})-?([\da-f]{4})-?([\da-f]{4})-?([\da-f]{4})-?([\da-f]{12})\}?$/i;
 

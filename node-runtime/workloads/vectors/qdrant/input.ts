@@ -1,15 +1,14 @@
 /** What the parsers of Qdrant's requests share. Unknown fields are errors, because ignoring one could change a result. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import * as z from "zod";
-import { checkShape, decodeJsonText } from "../../../http/json-body.ts";
-import { describeValue, type FieldFault, parseJsonBody } from "../input/fields.ts";
+import { checkShape } from "../../../http/json-body.ts";
+import { describeValue, type FieldFault, parseExactBody } from "../input/fields.ts";
 import { parseVector } from "../input/vector.ts";
 import { invalidBody } from "../problems.ts";
+import type { Collection } from "../types.ts";
 
-const longInteger = /[\s:,[]\d{16}/;
-
-/** For bodies that the main thread parses. A request with 10,000 IDs or 100 filters is well below this. */
-const requestShape = { allocations: 50_000, values: 150_000 };
+/** For bodies that the main thread parses. A request with 100,000 IDs is below this. */
+const requestShape = { allocations: 250_000, values: 500_000 };
 
 /**
  * Returns integers beyond 2^53 as bigints, because an ID has 64 bits.
@@ -17,13 +16,7 @@ const requestShape = { allocations: 50_000, values: 150_000 };
  */
 export function parseJson(body: Buffer, { allocations, values } = requestShape): unknown {
   checkShape(body, { allocations });
-  const value = parseJsonBody(body);
-  if (!longInteger.test(body.toString("latin1"))) return value;
-  // A reviver is slow and recursive.
-  checkShape(body, { depth: 100, values });
-  return JSON.parse(decodeJsonText(body), (_name, item: unknown, { source = "" }: { source?: string } = {}) =>
-    !Number.isSafeInteger(item) && /^\d{16,20}$/.test(source) ? BigInt(source) : item,
-  );
+  return parseExactBody(body, values);
 }
 
 export function describeUnsupported(feature: string): string {
@@ -39,6 +32,12 @@ export function unsupported(feature: string): z.ZodOptional {
 /** A field that tunes Qdrant's storage or index. The cluster spec does that here. */
 export const ignored = z.unknown().optional();
 
+/** Clients send the greatest 64-bit integer to get all points. */
+export const limit = z.preprocess(
+  (value) => (typeof value === "bigint" && value > 0n ? 2 ** 32 : value),
+  z.int().min(1).nullish(),
+);
+
 export const shardKey = unsupported("shard keys");
 
 /** The caller checks the items one at a time, so that the first error ends the work. */
@@ -51,20 +50,29 @@ export function parseDenseVector(value: unknown): Float32Array | FieldFault {
   return feature === undefined ? parseVector(value) : { field: "", message: describeUnsupported(feature) };
 }
 
-/** Returns undefined for anything but the other types of vectors that Qdrant has. */
+export function isSparseVector(value: unknown): boolean {
+  return isMap(value) && Array.isArray(value["indices"]) && "values" in value;
+}
+
+/** Returns undefined for anything but the unsupported types of vectors that Qdrant has. */
 export function nameVectorType(value: unknown): string | undefined {
   if (Array.isArray(value)) return Array.isArray(value[0]) ? "multivectors" : undefined;
   if (!isMap(value)) return undefined;
-  if ("indices" in value) return "sparse vectors";
   return typeof value["model"] === "string" ? "inference objects; send the vector" : undefined;
 }
 
-/** @throws ApiProblem */
-export function requireVectorName(field: string, given: string, collection: { vectorName?: string | undefined }): void {
-  const { vectorName = "" } = collection;
-  if (given === vectorName) return;
-  const actual = vectorName === "" ? "has no name" : `is named ${vectorName}`;
-  throw invalidBody(field, `Not existing vector name error: ${given.slice(0, 200)}; the collection's vector ${actual}`);
+/** @throws ApiProblem unless the collection has a vector of this type and name */
+export function requireVectorName(
+  field: string,
+  given: string,
+  collection: Collection,
+  type: "dense" | "sparse" | "any",
+): void {
+  const dense = collection.dimension === 0 || type === "sparse" ? [] : [collection.vectorName ?? ""];
+  const names = [...dense, ...(type === "dense" ? [] : Object.keys(collection.sparseVectors ?? {}))];
+  if (names.includes(given)) return;
+  const known = `the collection's ${type === "any" ? "" : `${type} `}vectors are ${JSON.stringify(names)}`;
+  throw invalidBody(field, `Not existing vector name error: ${given.slice(0, 200)}; ${known}`);
 }
 
 /** Unlike `describeValue`, it shows a string. */

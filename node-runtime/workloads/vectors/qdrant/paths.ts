@@ -10,7 +10,7 @@ export type Path = readonly (string | null)[];
 const step = String.raw`(?:"[^"]*"|[^."[\]]+)(?:\[\])*`;
 const pathSyntax = new RegExp(String.raw`^${step}(?:\.${step}){0,31}$`);
 
-const maxPaths = 100;
+const maxPaths = 1_000;
 
 /** @throws ApiProblem */
 export function parsePath(field: string, value: unknown): Path {

@@ -4,6 +4,7 @@ import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import { contentField } from "../input/documents.ts";
 import type { FieldFault } from "../input/fields.ts";
 import { contentFieldKey as marker } from "../input/metadata.ts";
+import type { Filter } from "../types.ts";
 
 export type Payload = Readonly<Record<string, unknown>>;
 
@@ -26,6 +27,20 @@ function locateText({ content, fields }: DocumentParts): string | undefined {
   if (fields[marker] === nodeField && nodeField in fields) return nodeField;
   const free = textFields.filter((name) => !(name in fields));
   return free.find((name) => name === fields[marker]) ?? free[0];
+}
+
+/** Selects the documents whose payload has their content in this text field, if they have any. It mirrors {@link locateText}. */
+export function showsContentIn(field: string): Filter {
+  const has = (name: string): Filter => ({ operator: "exists", field: name });
+  const isMarked = (name: string): Filter => ({ operator: "in", field: marker, values: [name] });
+  const not = (filter: Filter): Filter => ({ operator: "not", filter });
+  const and = (...filters: Filter[]): Filter => ({ operator: "and", filters });
+  const isElsewhere = textFields.filter((name) => name !== field).map((name) => and(isMarked(name), not(has(name))));
+  const isFirstFree = and(...textFields.slice(0, textFields.indexOf(field)).map(has), ...isElsewhere.map(not));
+  return and(not(has(field)), not(and(isMarked(nodeField), has(nodeField))), {
+    operator: "or",
+    filters: [isMarked(field), isFirstFree],
+  });
 }
 
 export function toPayload(document: DocumentParts): Payload {

@@ -1,9 +1,10 @@
 /** Parses the body of an upsert. It needs no collection, so it can run in a worker thread. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
 import * as z from "zod";
-import { requireBatchSize, type WriteFormat } from "../input/documents.ts";
-import { type FieldFault, parseFields, toFaults } from "../input/fields.ts";
+import { type DocumentInput, requireBatchSize, type WriteFormat } from "../input/documents.ts";
+import { type FieldFault, maxSparseVectors, parseFields, toFaults } from "../input/fields.ts";
 import { parseMetadata } from "../input/metadata.ts";
+import { parseSparseVectors } from "../input/vector.ts";
 import { compressContent } from "../layout.ts";
 import { invalidBody } from "../problems.ts";
 import { describeInvalidId, toDocumentId } from "./ids.ts";
@@ -22,7 +23,7 @@ const upsertBody = z.strictObject({
 
 const point = z.strictObject({
   id: z.unknown(),
-  vector: z.union([input.list, input.object], "must be an array of numbers, or an object with one such array"),
+  vector: z.union([input.list, input.object], "must be an array of numbers, or an object with named vectors"),
   payload: input.object.nullish(),
 });
 
@@ -31,7 +32,7 @@ export const pointFormat: WriteFormat = {
   parseEnvelope: (body, options) => {
     const { points, batch } = parseFields(
       upsertBody,
-      input.parseJson(body, { allocations: 250_000, values: 1_000_000 }),
+      input.parseJson(body, { allocations: 1_000_000, values: 4_000_000 }),
     );
     requireBatchSize("batch.ids", batch?.ids ?? [], options);
     if (batch !== undefined && points === undefined) return { documents: toRows(batch) };
@@ -48,7 +49,7 @@ export const pointFormat: WriteFormat = {
       field: name + field,
       message,
     });
-    const named = parseNamedVector(data.vector);
+    const named = parseNamedVectors(data.vector);
     if ("message" in named) return at("vector", named);
     const parts = fromPayload(data.payload ?? {});
     if ("message" in parts) return at("payload", parts);
@@ -62,7 +63,8 @@ export const pointFormat: WriteFormat = {
 
 function toRows({ ids, vectors, payloads }: NonNullable<z.output<typeof upsertBody>["batch"]>): unknown[] {
   const columns = Object.entries(isMap(vectors) ? vectors : { "": vectors });
-  if (columns.length > 1) throw invalidBody("batch.vectors", input.describeUnsupported("multiple vectors per point"));
+  if (columns.length > maxSparseVectors + 1)
+    throw invalidBody("batch.vectors", "has more names than a collection can have");
   if (
     [payloads ?? ids, ...columns.map(([, column]) => column)].some(
       (column) => !Array.isArray(column) || column.length !== ids.length,
@@ -77,14 +79,18 @@ function toRows({ ids, vectors, payloads }: NonNullable<z.output<typeof upsertBo
   }));
 }
 
-function parseNamedVector(value: object): { vector: Float32Array | null; vectorName?: string } | FieldFault {
-  const isNamed = isMap(value) && input.nameVectorType(value) === undefined;
-  const [first, ...others] = Object.entries<unknown>(isNamed ? value : { "": value });
-  if (first === undefined) return { vector: null };
-  if (others.length > 0) {
-    const feature = [first, ...others].map(([, each]) => input.nameVectorType(each)).find(Boolean);
-    return { field: "", message: input.describeUnsupported(feature ?? "multiple vectors per point") };
+function parseNamedVectors(value: object): Pick<DocumentInput, "vector" | "vectorName" | "sparse"> | FieldFault {
+  const isNamed = isMap(value) && input.nameVectorType(value) === undefined && !input.isSparseVector(value);
+  const entries = Object.entries<unknown>(isNamed ? value : { "": value });
+  const sparse = parseSparseVectors(entries.filter(([, each]) => input.isSparseVector(each)));
+  if ("message" in sparse) return sparse;
+  const dense = entries.filter(([, each]) => !input.isSparseVector(each));
+  const [first, second] = dense;
+  if (first === undefined) return { vector: null, ...sparse };
+  if (second !== undefined) {
+    const feature = dense.map(([, each]) => input.nameVectorType(each)).find(Boolean);
+    return { field: "", message: input.describeUnsupported(feature ?? "multiple dense vectors per point") };
   }
   const vector = input.parseDenseVector(first[1]);
-  return vector instanceof Float32Array ? { vector, vectorName: first[0] } : vector;
+  return vector instanceof Float32Array ? { vector, vectorName: first[0], ...sparse } : vector;
 }

@@ -44,9 +44,12 @@ export class PointReader {
     return this.#reader.listIds(scope, this.collection.name, { filter, after, limit }, level);
   }
 
-  /** Returns those of the IDs that exist and match the filter, in byte order. */
+  /** Returns those of the IDs that exist and match the filter. */
   async selectIds(ids: readonly string[], filter: Filter | null = null): Promise<string[]> {
-    return ids.length === 0 ? [] : this.listIds(allOf([{ operator: "ids", ids }, filter]), "", ids.length);
+    const found: string[] = [];
+    for (const chunk of toChunks(ids, 1_000))
+      found.push(...(await this.listIds(allOf([{ operator: "ids", ids: chunk }, filter]), "", chunk.length)));
+    return found;
   }
 
   /**

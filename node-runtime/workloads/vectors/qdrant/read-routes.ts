@@ -12,13 +12,13 @@ import { parseId, parseIds } from "./ids.ts";
 import * as input from "./input.ts";
 import { PointReader } from "./point-reader.ts";
 import { createRenderer, parseView, type Point, viewFields } from "./points.ts";
-import { parseQuery, parseSearch, type Query } from "./query-input.ts";
+import { parseGroups, parseOrder, parseQuery, parseSearch, type Query } from "./query-input.ts";
 import { runQuery } from "./query.ts";
 import { Scroll } from "./scroll.ts";
 
 const base = `${http.collectionPath}/points`;
 
-const maxSearches = 100;
+const maxSearches = 1_000;
 
 const getBody = z.strictObject({ ...viewFields, ids: input.list, shard_key: input.shardKey });
 const filtered = z.strictObject({ filter: z.unknown().optional(), shard_key: input.shardKey });
@@ -27,8 +27,8 @@ const countBody = filtered.extend({ exact: z.boolean().nullish() });
 const scrollBody = filtered.extend({
   ...viewFields,
   offset: z.unknown().optional(),
-  limit: z.int().min(1).nullish(),
-  order_by: input.unsupported("order_by"),
+  limit: input.limit,
+  order_by: z.unknown().optional(),
 });
 
 const batchBody = z.strictObject({
@@ -50,9 +50,11 @@ async function* renderArray(
   yield "]";
 }
 
-export function readRoutes(app: FastifyInstance, { reader }: VectorRouteDeps): void {
-  const options = http.routeOptions({ permission: "data:read", audited: false });
-  app.get<{ Params: { id: string } }>(`${base}/:id`, options, async (request, reply) => {
+export function readRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
+  const { reader } = deps;
+  const config = { permission: "data:read", audited: false };
+  const options = http.largeBodyOptions(deps, config);
+  app.get<{ Params: { id: string } }>(`${base}/:id`, http.routeOptions(config), async (request, reply) => {
     const ids = parseId("id", request.params.id);
     const points = await PointReader.open(reader, http.toReadRequest(request));
     const render = createRenderer(points.collection, parseView({ with_vector: true }, true));
@@ -70,6 +72,20 @@ export function readRoutes(app: FastifyInstance, { reader }: VectorRouteDeps): v
     const body = http.parseBody(scrollBody, request);
     const filter = parseFilter(body.filter);
     const view = parseView(body, true);
+    if ((body.order_by ?? null) !== null) {
+      if ((body.offset ?? null) !== null)
+        throw invalidBody("offset", "cannot be combined with order_by; use start_from");
+      const query = {
+        ranking: parseOrder(body.order_by),
+        prefetch: [],
+        filter,
+        limit: body.limit ?? 10,
+        offset: 0,
+        view,
+      };
+      const ordered = await runQuery(deps, http.toReadRequest(request), query, false);
+      return http.sendParts(reply, ['{"points":', ...ordered, ',"next_page_offset":null}']);
+    }
     const points = await PointReader.open(reader, { ...http.toReadRequest(request), signal: request.signal });
     const scroll = new Scroll(points, filter, body.limit ?? 10);
     async function* render(): AsyncGenerator<string, void> {
@@ -90,17 +106,22 @@ export function readRoutes(app: FastifyInstance, { reader }: VectorRouteDeps): v
 
 export function searchRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
   const config = { permission: "search:execute", audited: false };
+  const options = http.largeBodyOptions(deps, { ...config, quota: "searches" });
   for (const [path, parse, open, close] of [
     ["query", parseQuery, '{"points":', "}"],
     ["search", parseSearch, "", ""],
   ] as const) {
-    app.post(`${base}/${path}`, http.routeOptions({ ...config, quota: "searches" }), async (request, reply) => {
+    app.post(`${base}/${path}`, options, async (request, reply) => {
       const query = parse(input.parseJson(getRawBody(request)));
       // Only a list can take longer than a search, and a signal costs CPU time.
-      const target = { ...http.toReadRequest(request), ...(query.target === null && { signal: request.signal }) };
+      const target = { ...http.toReadRequest(request), ...(query.ranking === null && { signal: request.signal }) };
       return http.sendParts(reply, [open, ...(await runQuery(deps, target, query)), close]);
     });
-    app.post(`${base}/${path}/batch`, http.routeOptions(config), async (request, reply) => {
+    app.post(`${base}/${path}/groups`, options, async (request, reply) => {
+      const query = parseGroups(input.parseJson(getRawBody(request)), parse);
+      return http.sendParts(reply, ['{"groups":', ...(await runQuery(deps, http.toReadRequest(request), query)), "}"]);
+    });
+    app.post(`${base}/${path}/batch`, http.largeBodyOptions(deps, config), async (request, reply) => {
       const queries = http.parseBody(batchBody, request).searches.map((body, at) => parseInBatch(parse, body, at));
       const target = { ...http.toReadRequest(request), signal: request.signal };
       const parts = await deps.searcher.withQuota(request.holderLimits?.searches, queries.length, async () => {

@@ -4,7 +4,7 @@ import { ApiProblem } from "../../../http/problem.ts";
 import type { VectorRouteDeps } from "../routes/common.ts";
 import { aliasRoutes, collectionRoutes } from "./collection-routes.ts";
 import { sendError } from "./errors.ts";
-import { routeOptions } from "./http.ts";
+import { routeOptions, sendResult } from "./http.ts";
 import { describeUnsupported } from "./input.ts";
 import { readRoutes, searchRoutes } from "./read-routes.ts";
 import { writeRoutes } from "./write-routes.ts";
@@ -12,12 +12,13 @@ import { writeRoutes } from "./write-routes.ts";
 /** The response to `GET /`. Clients warn if their minor version differs by more than 1. */
 export const versionInfo = { title: "Grape, with a subset of Qdrant's REST API", version: "1.20.0" };
 
-const otherPaths = ["/collections/*", "/snapshots", "/snapshots/*", "/cluster", "/cluster/*", "/telemetry"];
+const otherPaths = ["/collections/*", "/snapshots", "/snapshots/*", "/cluster/*", "/telemetry"];
 const grpcServices = ["Qdrant", "Collections", "Points", "Snapshots"];
 
 export function qdrantRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
   app.setErrorHandler(sendError);
-  for (const addRoutes of [collectionRoutes, aliasRoutes, readRoutes, searchRoutes, writeRoutes]) addRoutes(app, deps);
+  for (const addRoutes of [collectionRoutes, aliasRoutes, readRoutes, searchRoutes, writeRoutes, serviceRoutes])
+    addRoutes(app, deps);
   for (const url of [...otherPaths, ...grpcServices.map((service) => `/qdrant.${service}/*`)]) {
     app.route({
       ...routeOptions({ access: "anyone", anyRegion: true, audited: false }),
@@ -34,4 +35,15 @@ export function qdrantRoutes(app: FastifyInstance, deps: VectorRouteDeps): void 
       handler: () => undefined,
     });
   }
+}
+
+function serviceRoutes(app: FastifyInstance, { reader }: VectorRouteDeps): void {
+  // Qdrant's own distributed mode is off, so clients do not try to manage peers or shards.
+  app.get("/cluster", routeOptions(), (_request, reply) => sendResult(reply, { status: "disabled" }));
+  const probe = routeOptions({ access: "anyone", anyRegion: true, audited: false });
+  for (const name of ["healthz", "livez"]) app.get(`/${name}`, probe, () => `${name} check passed`);
+  app.get("/readyz", probe, async () => {
+    await reader.requireReady();
+    return "all shards are ready";
+  });
 }

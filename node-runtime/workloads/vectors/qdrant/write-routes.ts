@@ -43,7 +43,8 @@ function parseSelector({ points = null, filter = null }: Selector): { selection:
 /** Checks the vectors' names. The native API can store a UUID in another spelling, and an upsert must replace that document. */
 async function resolvePoints(reader: PointReader, documents: readonly DocumentInput[]): Promise<DocumentInput[]> {
   for (const { index, vectorName } of documents) {
-    if (vectorName !== undefined) input.requireVectorName(`points[${index}].vector`, vectorName, reader.collection);
+    if (vectorName !== undefined)
+      input.requireVectorName(`points[${index}].vector`, vectorName, reader.collection, "dense");
   }
   const existing = new Set(await reader.selectIds(documents.flatMap(({ originalId }) => originalId ?? [])));
   return documents.map((document) => {
@@ -68,7 +69,7 @@ function toUpdate(change: (payload: Payload) => Payload, compression: boolean): 
 
 export function writeRoutes(app: FastifyInstance, deps: VectorRouteDeps): void {
   const { settings, reader, writer, editor, admission } = deps;
-  const options = http.routeOptions({ untimed: true });
+  const options = http.largeBodyOptions(deps, { untimed: true });
   const bodies = new WriteBodies(deps, "points");
   const open = (request: FastifyRequest): Promise<PointReader> =>
     PointReader.open(reader, { ...http.toReadRequest(request), level: "quorum" });

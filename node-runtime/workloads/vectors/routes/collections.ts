@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
-import { collectionName, consistencyField } from "../input/fields.ts";
+import { collectionName, consistencyField, sparseVectorsField } from "../input/fields.ts";
 import { maxDimension } from "../input/vector.ts";
 import { describeCollection } from "../monitor.ts";
 import { tags, type VectorRouteDeps } from "./common.ts";
@@ -21,6 +21,7 @@ const createBody = z.strictObject({
     .optional(),
   distance: distance.describe("Default: vectors.distance").optional(),
   embed: z.boolean().describe("Whether the node embeds text. Default: true if vectors.embedding is set").optional(),
+  sparse_vectors: sparseVectorsField.optional(),
 });
 
 const renameBody = z.strictObject({
@@ -33,6 +34,7 @@ export const collectionResponse = z.object({
   dimension: z.int(),
   distance,
   embedding_model: z.string().nullable(),
+  sparse_vectors: sparseVectorsField.optional(),
   created_at: z.iso.datetime(),
   documents: z.int().describe("For an API key with a filter, only those that match it"),
   vectors: z.int().nullable().describe("Documents that have a vector. Null for an API key with a filter"),
@@ -58,7 +60,7 @@ export function collectionRoutes(parent: FastifyInstance, { collections, reader 
       },
     },
     async ({ body, holderLimits }, reply) => {
-      const collection = await collections.create(holderLimits, body);
+      const collection = await collections.create(holderLimits, { ...body, sparseVectors: body.sparse_vectors });
       void reply.code(201).header("location", `${base}/${body.name}`);
       return describeCollection({
         collection,

@@ -9,6 +9,7 @@ import { type Collections, defaultCollection } from "../collections.ts";
 import type { Editor } from "../editor.ts";
 import { collectionField, consistencyField, objectField } from "../input/fields.ts";
 import type { WriteParser } from "../input/write-parser.ts";
+import type { PayloadIndexes } from "../payload-indexes.ts";
 import { invalidBody } from "../problems.ts";
 import type { Reader } from "../reader.ts";
 import type { Searcher } from "../searcher.ts";
@@ -21,6 +22,7 @@ import type { WriteAdmission } from "./write-admission.ts";
 export interface VectorRouteDeps extends Pick<VectorContext, "settings"> {
   readonly collections: Pick<Collections, "create" | "rename" | "delete">;
   readonly aliases: Aliases;
+  readonly payloadIndexes: PayloadIndexes;
   readonly writer: Pick<Writer, "upsert">;
   readonly editor: Editor;
   readonly reader: Reader;
@@ -45,6 +47,7 @@ const documentFields = {
   id: z.string(),
   content: z.string().nullable(),
   vector: z.array(z.number()).nullable().optional().describe("Only with `include_vector`"),
+  sparse_vectors: objectField.optional().describe("Only with `include_vector`, if the document has any"),
 };
 
 /** By the name of the metadata field. */

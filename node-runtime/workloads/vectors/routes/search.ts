@@ -10,6 +10,11 @@ import * as common from "./common.ts";
 const scores = {
   score: z.number().describe("Higher is better"),
   distance: z.number().optional().describe("Only in mode `vector`. Lower is better"),
+  order_value: z.number().optional().describe("Only with `order_by`. A date is in microseconds since the epoch"),
+  group: z
+    .union([z.string(), z.int()])
+    .optional()
+    .describe("Only with `group_by`. The results of a group are adjacent"),
 };
 
 export function searchRoutes(parent: FastifyInstance, { searcher }: common.VectorRouteDeps): void {
@@ -20,7 +25,7 @@ export function searchRoutes(parent: FastifyInstance, { searcher }: common.Vecto
   ] as const) {
     const response = z.object({
       collection: z.string(),
-      mode: z.enum(["vector", "keyword", "hybrid"]),
+      mode: z.enum(["vector", "keyword", "hybrid", "sparse", "fusion", "order"]),
       results: z.array(common.documentResponses[metadataField].extend(scores)).describe("Best match first"),
     });
     app.post(

@@ -4,6 +4,7 @@ import { errorCodes, type FastifyReply, type FastifyRequest } from "fastify";
 import { invalidBody } from "../problems.ts";
 import type { ParsedItems, ParsedWrite, ParseOptions, WriteKind } from "../input/documents.ts";
 import { smallBodyBytes } from "../input/fields.ts";
+import { maxIds } from "../qdrant/ids.ts";
 import { getRawBody, type VectorRouteDeps } from "./common.ts";
 
 export class WriteBodies {
@@ -61,6 +62,6 @@ export class WriteBodies {
     // In the hook, the query has not been validated yet.
     const partial =
       kind === "batch" && String((query as { partial?: string | boolean }).partial).toLowerCase() === "true";
-    return { kind, maxBatchSize: writes.maxBatchSize, compression, partial };
+    return { kind, maxBatchSize: kind === "points" ? maxIds : writes.maxBatchSize, compression, partial };
   }
 }

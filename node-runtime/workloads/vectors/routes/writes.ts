@@ -172,7 +172,7 @@ export function writeRoutes(
       },
     },
     async (request, reply) => {
-      const body = fields.parseFields(updateEnvelope, fields.parseJsonBody(common.getRawBody(request)));
+      const body = fields.parseFields(updateEnvelope, fields.parseExactBody(common.getRawBody(request)));
       const collection = common.chooseCollection(body.collection, request.query.collection);
       const selection = parseSelection(body, 'to update everything, use {"unused": {"$exists": false}}');
       const { holderLimits } = request;

@@ -7,6 +7,8 @@ export interface Result {
   id: string;
   score: number;
   distance?: number;
+  order_value?: number;
+  group?: string | number;
   vector?: number[];
   metadata: Record<string, unknown>;
 }
@@ -53,6 +55,13 @@ export class VectorClient {
   sendQdrant(method: string, path: string, body?: unknown): Promise<TestResponse> {
     const key = this.#headers["x-api-key"];
     return call(this.#url, path, { method, body, headers: key === undefined ? {} : { "api-key": key } });
+  }
+
+  /** Neither encodes nor parses JSON. */
+  async sendText(method: string, path: string, body: string | null = null): Promise<{ status: number; text: string }> {
+    const headers = { ...this.#headers, "content-type": "application/json" };
+    const response = await fetch(this.#url + path, { method, headers, body });
+    return { status: response.status, text: await response.text() };
   }
 
   /** Sends a POST request that must succeed. */

@@ -231,18 +231,18 @@ async function testUpdates(client: VectorClient): Promise<void> {
 
   assert.equal((await update({ filter: { n: { $lt: 250 } }, set: { n: -1 } })).body["updated"], 250);
   assert.equal(await count({ n: -1 }), 250);
-  await update({ ids: ["m0249"], metadata: { large: "x".repeat(40_000), n: -1 } });
+  await update({ ids: ["m0249"], metadata: { large: "x".repeat(300_000), n: -1 } });
   assert.deepEqual(await client.listIds({ collection, filter: { even: { $exists: false } } }), [
     "m0007",
     "m0008",
     "m0249",
   ]);
   for (const [body, detail] of [
-    [{ filter: { n: -1 }, set: { more: "x".repeat(40_000) } }, /document "m0249" has \d+ bytes/],
+    [{ filter: { n: -1 }, set: { more: "x".repeat(300_000) } }, /document "m0249" has \d+ bytes/],
     [{ filter: {}, set: { more: 1 } }, /filter: must have a condition/],
     [{ ids: ["m0001"] }, /either metadata, or/],
     [{ ids: ["m0001"], set: null }, /set: must be an object/],
-    [{ ids: ["m0001"], set: { more: [1e17] } }, /set\.more\[0\]/],
+    [{ ids: ["m0001"], set: { more: ["\ud800"] } }, /set\.more\[0\]/],
     [{ ids: ["m0001"], set: { more: 1 }, unset: ["more"] }, /unset\[0\]: is also in set/],
   ] as const) {
     assertProblem(await update(body), "invalid-request", detail);

@@ -52,6 +52,7 @@ export function testQdrantApi(start: Start): void {
     await t.test("a point is a document, and its text is found by keyword", () => testPoints(clients.owner));
     await t.test("a document is a point", () => testDocuments(clients.owner));
     await t.test("an export keeps the vector's name and every point", () => testExport(clients.owner));
+    await t.test("probes and the first requests of connectors succeed", () => testProbes(clients));
     await t.test("aliases are created, renamed and deleted", () => testAliases(clients.owner));
     await t.test("an invalid or unsupported request gets an error that names the cause", () =>
       testErrors(clients.owner),
@@ -147,6 +148,23 @@ async function testExport(client: VectorClient): Promise<void> {
   ]);
 }
 
+async function testProbes({ anonymous, owner }: Clients): Promise<void> {
+  for (const path of ["/healthz", "/livez", "/readyz"])
+    assert.equal((await anonymous.sendText("GET", path)).status, 200);
+  assert.deepEqual(await ok(owner, "GET", "/cluster"), { status: "disabled" });
+  await create(owner, "indexed");
+  const path = "/collections/indexed";
+  await ok(owner, "PUT", `${path}/index`, { field_name: "group_id", field_schema: "keyword" });
+  await ok(owner, "PUT", `${path}/index`, {
+    field_name: "page_content",
+    field_schema: { type: "text", lowercase: true },
+  });
+  await ok(owner, "DELETE", `${path}/index/group_id`);
+  const { payload_schema: schema } = (await ok(owner, "GET", path)) as { payload_schema: unknown };
+  assert.deepEqual(schema, { page_content: { data_type: "text", points: 0 } });
+  assert.equal((await owner.sendText("DELETE", "/api/v1/collections/indexed")).status, 200);
+}
+
 async function testAliases(client: VectorClient): Promise<void> {
   const change = (...actions: object[]): Request => ["POST", "/collections/aliases", { actions }];
   const rename = { rename_alias: { old_alias_name: "old", new_alias_name: "new" } };
@@ -190,30 +208,35 @@ async function testErrors(client: VectorClient): Promise<void> {
   const query = (body: object): Request => ["POST", `${path}/query`, { query: vector, limit: 1, ...body }];
   const remove = (condition: object): Request => ["POST", `${path}/delete`, { filter: { must_not: [condition] } }];
   const sparse = { indices: [1], values: [1] };
+  const indices = Array.from({ length: 25_000 }, (_, at) => at);
+  const long = { indices, values: indices };
   for (const [request, error] of [
-    [define({ sparse_vectors: { text: {} } }), /sparse vectors/],
-    [define({ vectors: { a: params, b: params } }), /multiple vectors/],
+    [define({ sparse_vectors: { "": {} } }), /name of the dense vector/],
+    [define({ vectors: { a: params, b: params } }), /multiple dense vectors/],
     [define({ vectors: { ...params, distance: "Manhattan" } }), /Manhattan/],
     [upsert({ id: "raft" }), /points\[1\]\.id: "raft" is not a valid point ID/],
     [upsert({ vector: [1] }), /Vector dimension error: expected dim: 2, got 1/],
-    [upsert({ vector: { "": vector, text: sparse } }), /sparse vectors/],
+    [upsert({ vector: { "": vector, text: sparse } }), /no sparse vector named "text"/],
+    [upsert({ vector: { text: { indices: [1, 1], values: [1, 2] } } }), /indices: must be unique/],
     [upsert({ vector: [vector] }), /multivectors/],
     [upsert({ vector: { dense: vector } }), /Not existing vector name error: dense/],
-    [upsert({ payload: { id: 2 ** 60 } }), /payload\.id: is outside the range of exact integers/],
+    [upsert({ payload: { more: "x".repeat(520_000) }, vector: { a: long, b: long } }), /bytes when stored/],
     [["PUT", path, { points: [{ id: 4, vector }], update_mode: "insert_only" }], /conditional upserts/],
     [query({ query: [1] }), /Vector dimension error: expected dim: 2, got 1/],
-    [query({ query: sparse }), /sparse vectors/],
+    [query({ query: sparse }), /no sparse vector named ""/],
     [query({ query: { recommend: { positive: [1] } } }), /recommend queries/],
-    [query({ prefetch: [{ query: vector }] }), /prefetch/],
-    [query({ params: { exact: true } }), /exact searches/],
+    [query({ query: { fusion: "rrf" } }), /prefetch: is required/],
+    [query({ prefetch: [{ query: vector, limit: 4 }] }), /limit of a prefetch/],
+    [query({ prefetch: Array.from({ length: 32 }, () => ({ query: vector })) }), /fewer than 32 stages/],
+    [query({ prefetch: { query: vector, using: "other", limit: 1 } }), /Not existing vector name error: other/],
+    [query({ offset: 3 }), /limit plus offset/],
     [query({ limit: 4 }), /vectors\.search\.max_results \(3\)/],
     [query({ fliter: {} }), /fliter/],
     [remove({ key: "place", geo_radius: {} }), /geo filters/],
-    [remove({ key: "title", match: { text: "a" } }), /text matches/],
-    [remove({ key: "page_content", match: { value: "a" } }), /filters on the text field/],
+    [remove({ key: "title", match: { text: 1 } }), /must be a string/],
     [remove({ key: "tags[0]", match: { value: "a" } }), /array indexes/],
     [["POST", `${path}/delete`, {}], /either points or filter/],
-    [["POST", `${path}/query/groups`, {}], /does not support POST \S+\/query\/groups/],
+    [["POST", `${path}/recommend`, {}], /does not support POST \S+\/recommend/],
     [["POST", "/qdrant.Points/Upsert"], /gRPC/],
   ] as const) {
     await fails(client, request, 400, error);

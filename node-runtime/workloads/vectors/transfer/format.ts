@@ -5,7 +5,7 @@
 import * as z from "zod";
 import { ApiProblem } from "../../../http/problem.ts";
 import { maxDocumentBytes } from "../input/batch-splitter.ts";
-import { parseJsonBody, toFaults, vectorName } from "../input/fields.ts";
+import { parseJsonBody, sparseVectorsField, toFaults, vectorName } from "../input/fields.ts";
 import { maxDimension } from "../input/vector.ts";
 import type { Collection } from "../types.ts";
 
@@ -19,22 +19,33 @@ export interface Line {
 
 const header = z.strictObject({
   format: z.literal(1, "must be 1; the first line must be the header of an export"),
-  collection: z.strictObject({
-    name: z.string().optional(),
-    dimension: z.int().min(1).max(maxDimension),
-    distance: z.enum(["cosine", "dot", "l2"]),
-    embedding_model: z.string().min(1).max(256).nullable(),
-    vector_name: vectorName.optional(),
-  }),
+  collection: z
+    .strictObject({
+      name: z.string().optional(),
+      dimension: z.int().min(0).max(maxDimension),
+      distance: z.enum(["cosine", "dot", "l2"]),
+      embedding_model: z.string().min(1).max(256).nullable(),
+      vector_name: vectorName.optional(),
+      sparse_vectors: sparseVectorsField.optional(),
+    })
+    .refine(({ dimension, sparse_vectors: sparse = {} }) => dimension > 0 || Object.keys(sparse).length > 0, {
+      path: ["dimension"],
+      error: "must be at least 1 if there are no sparse vectors",
+    }),
 });
 
 const trailer = z.strictObject({ end: z.strictObject({ documents: z.int().min(0) }) });
 
 /** The header and the trailer are parsed on the main thread. */
-const maxEnvelopeBytes = 4_096;
+const maxEnvelopeBytes = 32_768;
 
-export function formatHeader({ name, dimension, distance, embeddingModel, vectorName: vector }: Collection): string {
-  const collection = { name, dimension, distance, embedding_model: embeddingModel, vector_name: vector };
+export function formatHeader({ name, dimension, distance, ...rest }: Collection): string {
+  const names = {
+    embedding_model: rest.embeddingModel,
+    vector_name: rest.vectorName,
+    sparse_vectors: rest.sparseVectors,
+  };
+  const collection = { name, dimension, distance, ...names };
   return `${JSON.stringify({ format: 1, collection })}\n`;
 }
 
@@ -42,9 +53,15 @@ export function formatTrailer(documents: number): string {
   return `${JSON.stringify({ end: { documents } })}\n`;
 }
 
-export function parseHeader(line: Line): Pick<Collection, "dimension" | "distance" | "embeddingModel" | "vectorName"> {
+export function parseHeader(line: Line): Omit<Collection, "name" | "uid" | "createdAt"> {
   const { dimension, distance, ...names } = parseLine(header, line, "header").collection;
-  return { dimension, distance, embeddingModel: names.embedding_model, vectorName: names.vector_name };
+  return {
+    dimension,
+    distance,
+    embeddingModel: names.embedding_model,
+    vectorName: names.vector_name,
+    sparseVectors: names.sparse_vectors,
+  };
 }
 
 /** Returns the number of documents, or undefined if the line is not a trailer. */

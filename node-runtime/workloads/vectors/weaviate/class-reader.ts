@@ -4,7 +4,8 @@ import { compareKeys } from "../../../store/keys.ts";
 import { getValueRevision } from "../../../store/offloaded-store.ts";
 import type { Store } from "../../../store/store.ts";
 import { toChunks } from "../chunks.ts";
-import { decodeDocument, documentKey, type StoredDocument } from "../layout.ts";
+import type { CurrentDocument } from "../document-store.ts";
+import { decodeDocument, documentKey } from "../layout.ts";
 import type { CountQuery } from "../local-index/protocol.ts";
 import { matchesFilter } from "../match-filter.ts";
 import { searchTimedOut } from "../problems.ts";
@@ -15,7 +16,7 @@ import type { ClassSettings } from "./classes.ts";
 import type { WeaviateDeps } from "./deps.ts";
 import { readLatest } from "./entries.ts";
 import { maxResults } from "./environment.ts";
-import { allOf, hasNegation, toFilters } from "./filters.ts";
+import { allOf, approximateOperators, hasNegation, toFilters } from "./filters.ts";
 import type { Filters, SearchRequest, SearchResult } from "./generated/messages.ts";
 import * as methods from "./generated/methods.ts";
 import { searchObjects, selectObjects } from "./object-store.ts";
@@ -58,7 +59,7 @@ export class ClassReader {
     this.#className = deps.mirror.getClassName(query.uid);
     this.#filters = query.filter === null ? [] : [toFilters(query.filter)];
     this.#hasNegation = this.#filters.some(hasNegation);
-    this.isApproximate = listConditions(query.filter).some(({ operator }) => operator === "except");
+    this.isApproximate = listConditions(query.filter).some(({ operator }) => approximateOperators.has(operator));
   }
 
   track(): TrackedChanges {
@@ -100,14 +101,21 @@ export class ClassReader {
     }
   }
 
+  /** Whether {@link find} has to check at most this many documents. */
+  async hasFewCandidates(count: number): Promise<boolean> {
+    const filters = allOf(this.#filters);
+    const route = await this.#deps.availability.route(this.#query, "exact");
+    return (await this.#search(route, { limit: count + 1, ...(filters && { filters }) })).received <= count;
+  }
+
   /** Returns the documents in the same order, and undefined for one that has been deleted or no longer matches the filter. */
-  async load(versions: readonly Version[], vector: boolean): Promise<(StoredDocument | undefined)[]> {
+  async load(versions: readonly Version[], vector: boolean): Promise<(CurrentDocument | undefined)[]> {
     const ids = versions.map(({ id }) => id);
     const fields = { properties: { non_ref_properties: ["key", "head"] }, metadata: { uuid: true, vector } };
     // Any replica will do: an object never changes, and one that the replica lacks is read through etcd.
     const route = await this.#deps.availability.route({ ...this.#query, allowsStale: true }, "exact");
     const { matches } = await this.#search(route, { ...selectObjects(versions.map(toUuid)), ...fields });
-    const found = new Map<string, StoredDocument>(
+    const found = new Map<string, CurrentDocument>(
       matches.map(({ id, result }) => [id, decodeDocument(readValue(result))]),
     );
     for (const { id, document } of await this.readFromEtcd(ids.filter((id) => !found.has(id)))) found.set(id, document);
@@ -115,10 +123,10 @@ export class ClassReader {
   }
 
   /** Returns those of the documents that match the filter. etcd has a document in full for a while after each change. */
-  async readFromEtcd(ids: readonly string[]): Promise<(Version & { document: StoredDocument })[]> {
+  async readFromEtcd(ids: readonly string[]): Promise<(Version & { document: CurrentDocument })[]> {
     const { uid, filter, allowsStale } = this.#query;
     const options = { consistency: allowsStale === true ? "stale" : "linearizable" } as const;
-    const found: (Version & { document: StoredDocument })[] = [];
+    const found: (Version & { document: CurrentDocument })[] = [];
     for (const chunk of toChunks(ids)) {
       this.#getTimeout();
       const entries = await Promise.all(chunk.map((id) => this.#deps.documents.get(documentKey(uid, id), options)));
@@ -126,7 +134,7 @@ export class ClassReader {
         if (entry === null) continue;
         const document = decodeDocument(entry.value);
         const id = chunk[at] ?? "";
-        if (matchesFilter(filter, document.fields, "some", id))
+        if (matchesFilter(filter, document.fields, "some", id, document.content))
           found.push({ id, revision: entry.modRevision, document });
       }
     }
@@ -155,11 +163,9 @@ export class ClassReader {
     for (const chunk of toChunks(candidates.filter(({ result }) => !checked.has(result.metadata.id)))) {
       const documents = await this.load(chunk, false);
       for (const [at, { id, result }] of chunk.entries()) {
-        const metadata = documents[at] && (JSON.parse(documents[at].metadata) as object);
-        checked.set(
-          result.metadata.id,
-          metadata !== undefined && matchesFilter(this.#query.filter, metadata, "some", id),
-        );
+        const document = documents[at];
+        const isMatch = document && matchesFilter(this.#query.filter, document.fields, "some", id, document.content);
+        checked.set(result.metadata.id, isMatch === true);
       }
     }
     return candidates.filter(({ result }) => checked.get(result.metadata.id));

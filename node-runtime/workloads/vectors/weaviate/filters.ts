@@ -4,7 +4,9 @@
  */
 import { hash } from "node:crypto";
 import { visitFields } from "../input/metadata.ts";
-import type { Bound, Filter, Scalar } from "../types.ts";
+import { toSortKey } from "../sort-key.ts";
+import { tokenizeQuery } from "../tokenizer.ts";
+import type { Bound, FieldCondition, Filter, Scalar } from "../types.ts";
 import type { Filters } from "./generated/messages.ts";
 
 /** Every object has this term, and no metadata produces it. */
@@ -15,15 +17,6 @@ const digits = 16;
 
 function digest(parts: readonly Scalar[]): string {
   return hash("sha256", JSON.stringify(parts), "hex").slice(0, 24);
-}
-
-/** Returns an integer that sorts like the number. */
-function toSortKey(value: number): bigint {
-  const view = new DataView(new ArrayBuffer(8));
-  // Adding 0 turns -0 into 0.
-  view.setFloat64(0, value + 0);
-  const bits = view.getBigUint64(0);
-  return value < 0 ? BigInt.asUintN(64, ~bits) : bits | (1n << 63n);
 }
 
 /** Returns the term of all numbers whose sort key starts with these `length` digits. */
@@ -84,7 +77,28 @@ function hasAnyTerm(terms: readonly string[]): Filters {
   return terms.length === 0 ? { operator: "NOT", filters: [hasAnyTerm([anyTerm])] } : containsAny("terms", terms);
 }
 
-/** The terms cannot express `except`. So the result matches more documents than such a filter, and they must be checked. */
+/** Longer words are cut in documents and in queries alike. */
+const maxKeywordLength = 128;
+
+export function toKeyword(token: string): string {
+  return token.slice(0, maxKeywordLength).toWellFormed();
+}
+
+/** Further words hardly narrow the candidates. */
+const maxRequiredWords = 16;
+
+/** Selects at least the documents whose content meets the condition. */
+function narrowContent(condition: FieldCondition): Filters {
+  if (condition.operator !== "text") return hasAnyTerm([anyTerm]);
+  const words = tokenizeQuery(condition.text, condition.match).map(toKeyword);
+  if (words.length === 0) return hasAnyTerm([]);
+  if (condition.match === "any") return containsAny("keywords", words);
+  return allOf(words.slice(0, maxRequiredWords).map((word) => containsAny("keywords", [word]))) as Filters;
+}
+
+/** The terms cannot express these. So {@link toFilters} matches more documents than such a filter, and they must be checked. */
+export const approximateOperators: ReadonlySet<Filter["operator"]> = new Set(["except", "text", "content"]);
+
 export function toFilters(filter: Filter, isNegated = false): Filters {
   switch (filter.operator) {
     case "and":
@@ -97,7 +111,10 @@ export function toFilters(filter: Filter, isNegated = false): Filters {
       return { operator: "NOT", filters: [toFilters(filter.filter, !isNegated)] };
     case "ids":
       return filter.ids.length === 0 ? hasAnyTerm([]) : selectIds(filter.ids);
+    case "content":
+      return isNegated ? hasAnyTerm([]) : narrowContent(filter.condition);
     case "except":
+    case "text":
       return hasAnyTerm(isNegated ? [] : [digest([filter.field])]);
     case "exists":
       return hasAnyTerm([digest([filter.field])]);

@@ -51,7 +51,8 @@ async function scanUntilCaughtUp(
     let id = after;
     for (const entry of entries) {
       id = entry.key.slice(prefix.length);
-      if (filter === null || matchesFilter(filter, decodeDocument(entry.value).fields, "some", id))
+      const document = filter && decodeDocument(entry.value);
+      if (document === null || matchesFilter(filter, document.fields, "some", id, document.content))
         found.push({ id, revision: getValueRevision(entry) });
       if (found.length === limit) return { found };
       if (pacer.isDue) await pacer.pause();
@@ -85,9 +86,12 @@ async function listIndexed(store: Pick<Store, "range">, reader: ClassReader, que
   const { filter, limit } = query;
   if (filter !== null && namesFewIds(filter)) return listSparse(reader, query.after, limit);
   const found: Version[] = [];
+  let mayReadAll: boolean | undefined;
   for (let after = query.after, checked = 0; found.length < limit;) {
-    if (filter !== null && !reader.isApproximate && found.length + 1 < checked * minMatchShare)
-      return found.concat(await listSparse(reader, after, limit - found.length));
+    if (filter !== null && found.length + 1 < checked * minMatchShare) {
+      mayReadAll ??= !reader.isApproximate || (await reader.hasFewCandidates(fewMatches));
+      if (mayReadAll) return found.concat(await listSparse(reader, after, limit - found.length));
+    }
     const size = Math.min(idsPerStep, Math.max(Math.min(limit, 128), checked));
     const { ids, more } = await listStoredIds(store, { ...query, after, limit: size });
     // The limit exceeds the revisions that these documents have.

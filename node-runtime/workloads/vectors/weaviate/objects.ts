@@ -6,7 +6,7 @@ import { hash } from "node:crypto";
 import { readContent, type decodeDocument, toBytes } from "../layout.ts";
 import { tokenize } from "../tokenizer.ts";
 import { exactIndex, toClassName } from "./classes.ts";
-import { encodeId, listTerms } from "./filters.ts";
+import { encodeId, listTerms, toKeyword } from "./filters.ts";
 import { tokenizeFormat2 } from "./format-2-tokenizer.ts";
 import type { BatchObject, SearchResult } from "./generated/messages.ts";
 
@@ -23,11 +23,8 @@ export function toUuid({ id, revision }: Version): string {
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${suffix}`;
 }
 
-/** Longer words are cut in documents and in queries alike. */
-const maxKeywordLength = 128;
-
 export function joinKeywords(tokens: readonly string[]): string {
-  return tokens.map((token) => token.slice(0, maxKeywordLength).toWellFormed()).join(" ");
+  return tokens.map(toKeyword).join(" ");
 }
 
 const vectorMember = ',"vector":';

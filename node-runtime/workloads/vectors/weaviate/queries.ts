@@ -6,7 +6,7 @@ import { toChunks } from "../chunks.ts";
 import { countListed } from "../count.ts";
 import type { CountQuery, IndexQuery, ListQuery } from "../local-index/protocol.ts";
 import { Pacer } from "../pacer.ts";
-import { vectorProblem } from "../problems.ts";
+import { invalidBody, vectorProblem } from "../problems.ts";
 import { DocumentList, renderDocument } from "../render.ts";
 import type { DocumentView, Filter } from "../types.ts";
 import { listVersions } from "./listing.ts";
@@ -28,8 +28,15 @@ export class Queries {
     const collection = mirror.collectionsByUid.get(query.uid);
     if (collection === undefined)
       throw vectorProblem("collection-not-found", "the collection was deleted during the request");
+    if (query.sparse !== undefined) {
+      const alternative =
+        "search by keyword with POST /api/v1/search, or use a cluster with vectors.weaviate.enabled: false";
+      throw invalidBody("", `Weaviate stores sparse vectors, but cannot search them; ${alternative}`);
+    }
     const reader = this.#open(query, query.text !== null && query.match !== "any");
-    return new Search(reader, collection, query, settings().search.ef).run();
+    const listPage = (after: string, limit: number): Promise<Version[]> =>
+      listVersions(this.#deps, reader, { ...query, after, limit });
+    return new Search(reader, collection, query, settings().search.ef, listPage).run();
   }
 
   async list(query: ListQuery, view: DocumentView): Promise<{ documents: JsonParts; last: string | null }> {
@@ -69,13 +76,15 @@ export class Queries {
 
   #open(query: CountQuery, needsAllWords: boolean): ClassReader {
     const reader = new ClassReader(this.#deps, query);
-    if (reader.class.generation > 0 || !(needsAllWords || hasDateRange(query.filter))) return reader;
+    if (reader.class.generation > 0 || !(needsAllWords || needsFormat3(query.filter))) return reader;
     throw new Error(
-      "date ranges, and `match` other than any, are available once all nodes are upgraded and the collection has been rebuilt",
+      "date ranges, filters on content, and `match` other than any, are available once all nodes are upgraded and the collection has been rebuilt",
     );
   }
 }
 
-function hasDateRange(filter: Filter | null): boolean {
-  return listConditions(filter).some((condition) => "field" in condition && isDateField(condition.field));
+function needsFormat3(filter: Filter | null): boolean {
+  return listConditions(filter).some(
+    (condition) => condition.operator === "content" || ("field" in condition && isDateField(condition.field)),
+  );
 }

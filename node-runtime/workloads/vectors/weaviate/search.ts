@@ -1,12 +1,12 @@
 /** Runs one search in Weaviate, and renders the results. */
 import type { JsonParts } from "../../../http/send-json.ts";
 import { toChunks } from "../chunks.ts";
-import { toScores } from "../distance.ts";
+import { measureDistance, prepareVector, toScores } from "../distance.ts";
 import { decodeDocument, readContent, toBytes } from "../layout.ts";
 import type { IndexQuery } from "../local-index/protocol.ts";
 import { Pacer } from "../pacer.ts";
 import { type Hit, rank, renderScores } from "../ranking.ts";
-import { DocumentList, renderDocument } from "../render.ts";
+import { DocumentList, renderDocument, renderHit } from "../render.ts";
 import { createPhraseMatcher, tokenizeQuery } from "../tokenizer.ts";
 import type { Collection, KeywordMatch } from "../types.ts";
 import { listReplaced } from "./change-log.ts";
@@ -16,13 +16,18 @@ import { containsAny, selectIds } from "./filters.ts";
 import { tokenizeFormat2 } from "./format-2-tokenizer.ts";
 import type { Filters, SearchRequest } from "./generated/messages.ts";
 import { objectsPerCall } from "./object-store.ts";
-import { joinKeywords, readProperty, readValue } from "./objects.ts";
+import { joinKeywords, readProperty, readValue, type Version } from "./objects.ts";
 import { getOrder, type Match, type ClassReader, selectLatest } from "./class-reader.ts";
 
 const notDisplaced: Filters = { operator: "NOT", filters: [containsAny("bucket", [displacedBucket])] };
 
 /** The leader applies changes in order and in small steps, so later ones cannot have affected a search. */
 const maxRechecks = 1_000;
+
+const scanPageSize = 1_000;
+
+/** Returns the first matches of the filter with greater IDs. */
+type ListPage = (after: string, limit: number) => Promise<Version[]>;
 
 export class Search {
   readonly #reader: ClassReader;
@@ -33,16 +38,19 @@ export class Search {
   /** Whether the ranking includes the documents. If it is longer than the page, only the page's documents are loaded. */
   readonly #isPage: boolean;
   /** By ID. */
-  readonly #ranked = new Map<string, Match>();
+  readonly #ranked = new Map<string, Version>();
+  readonly #listPage: ListPage;
 
   /** @param classEf the width that Weaviate uses unless more results are requested */
-  constructor(reader: ClassReader, collection: Collection, query: IndexQuery, classEf: number) {
+  constructor(reader: ClassReader, collection: Collection, query: IndexQuery, classEf: number, listPage: ListPage) {
     const { depth, limit, ef, vector, text, match } = query;
     this.#reader = reader;
     this.#collection = collection;
     this.#query = query;
+    this.#listPage = listPage;
     this.#width = ef > classEf ? ef : 0;
-    const isSimple = text === null || (vector === null && match !== "phrase");
+    const isSimple =
+      query.exact !== true && !query.view.omitsBody && (text === null || (vector === null && match !== "phrase"));
     this.#isPage = isSimple && depth === limit && limit <= objectsPerCall && this.#width <= limit;
   }
 
@@ -51,15 +59,20 @@ export class Search {
     const { offset, limit, view, deadline } = this.#query;
     using pacer = new Pacer(deadline, false);
     const hits = await rank(this.#query, {
-      byVector: (vector, depth) => this.#rankByVector(vector, depth),
+      byVector: (vector, depth) =>
+        this.#query.exact === true ? this.#scan(vector, depth, pacer) : this.#rankByVector(vector, depth),
       byKeyword: (text, depth, match) => this.#rankByKeyword(text, depth, match, pacer),
     });
     const results = new DocumentList();
+    if (view.omitsBody) {
+      for (const hit of hits.slice(offset, offset + limit)) results.add(renderHit(hit.key, renderScores(hit)));
+      return results.finish();
+    }
     for (let next = offset; next < hits.length && results.size < limit;) {
       const page = hits.slice(next, (next += Math.min(objectsPerCall, limit - results.size)));
-      const matches = page.map(({ key }) => this.#ranked.get(key) as Match);
+      const matches = page.map(({ key }) => this.#ranked.get(key) as Version);
       const documents = this.#isPage
-        ? matches.map(({ result }) => decodeDocument(readValue(result)))
+        ? (matches as Match[]).map(({ result }) => decodeDocument(readValue(result)))
         : await this.#reader.load(matches, view.includeVector);
       for (const [at, hit] of page.entries()) {
         const document = documents[at];
@@ -89,6 +102,27 @@ export class Search {
     // Weaviate's distance for the dot product is 1 less than usearch's.
     const offset = distance === "dot" ? 1 : 0;
     return this.#toHits(matches.slice(0, wanted), (metadata) => toScores(offset + metadata.distance, distance));
+  }
+
+  /** Weaviate has no exact search in a class with a graph, so this reads every vector. */
+  async #scan(vector: Float32Array, depth: number, pacer: Pacer): Promise<Hit<string>[]> {
+    const { distance: metric } = this.#collection;
+    const target = prepareVector(vector, metric);
+    let best: (Version & { distance: number })[] = [];
+    for (let after: string | undefined = ""; after !== undefined;) {
+      const page = await this.#listPage(after, scanPageSize);
+      for (const chunk of toChunks(page)) {
+        for (const [at, document] of (await this.#reader.load(chunk, true)).entries()) {
+          if (document?.vector)
+            best.push({ ...(chunk[at] as Version), distance: measureDistance(target, document.vector, metric) });
+        }
+        await pacer.pause();
+      }
+      best = best.sort((left, right) => left.distance - right.distance).slice(0, depth);
+      after = page[scanPageSize - 1]?.id;
+    }
+    for (const version of best) this.#ranked.set(version.id, version);
+    return best.map(({ id, distance }) => ({ key: id, ...toScores(distance, metric) }));
   }
 
   async #rankByKeyword(text: string, depth: number, match: KeywordMatch, pacer: Pacer): Promise<Hit<string>[]> {
