@@ -1498,7 +1498,7 @@ export interface VectorsCacheArgs {
 
 /** Limits for ingesting documents. */
 export interface VectorsWritesArgs {
-  /** Maximum number of documents in one request. Impact: if lowered, locks out clients that send larger batches. Default: 2000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
+  /** Maximum number of documents in one request of the native API. An upsert of the Qdrant API can have 100,000. Impact: if lowered, locks out clients that send larger batches. Default: 2000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
   maxBatchSize?: Input<number>;
   /** Maximum body size of a request that writes documents. It replaces `api.body_limit` and `load_balancer.max_body_size` for these requests. Impact: if lowered, locks out clients that send larger requests. Default: "100Mi". Range: 1Mi to 256Mi. Apply mode: rolling. */
   maxBody?: Input<string>;
@@ -1524,8 +1524,8 @@ export interface VectorsShardsArgs {
 export interface VectorsIndexArgs {
   /** The kind of index. `hnsw` searches a graph in memory, and is fast and approximate. `flat` reads every vector from disk, and is exact. Default: "hnsw". Apply mode: hot. */
   type?: Input<"hnsw" | "flat">;
-  /** Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` acts like `none`. Default: "none". Apply mode: hot. */
-  quantization?: Input<"none" | "binary" | "product">;
+  /** Shrinks the vectors in memory. `bfloat16` halves them with nearly the same recall, but not on Weaviate. `binary` keeps one bit per dimension, and suits 1,000 dimensions or more. Both rescore the results with the full vectors. `product` acts like `none`. Default: "none". Apply mode: hot. */
+  quantization?: Input<"none" | "bfloat16" | "binary" | "product">;
   /** @deprecated Retired, and has no effect: usearch has no product quantization, and Weaviate blocks writes while it trains one. Replacement: vectors.index.quantization: binary. */
   pqSegments?: Input<number>;
   /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. Apply mode: hot. */
@@ -1551,7 +1551,7 @@ export interface VectorsSearchArgs {
   threads?: Input<number>;
   /** Timeout of a search. `api.request_timeout` applies too. Impact: if lowered, locks out clients whose requests take longer. Default: "10s". Range: 10ms to 10m. Apply mode: hot. */
   timeout?: Input<string>;
-  /** Maximum of `offset` plus `top_k` in a search. Impact: if lowered, locks out clients that request more results. Default: 1000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
+  /** Maximum of `offset` plus `top_k` in a search. Impact: if lowered, locks out clients that request more results. Default: 10000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
   maxResults?: Input<number>;
 }
 
