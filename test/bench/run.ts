@@ -9,7 +9,8 @@
  * - `--systems coordinator,grape,maif`: the systems that `growth` measures.
  * - `--queues delayed,node,bullmq,pg-boss,cluster` and `--shapes single,chained,batch,latency,takeover`: the servers and loads of `tasks`.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
- * - `--datasets clustered,sentences,uniform,small,million,cluster,scale-out,qdrant`: the data for `vectors`. The last five run only if selected.
+ * - `--datasets clustered,sentences,uniform,small,node,cluster,million,scale-out,qdrant`: the data for `vectors`. The default
+ *   is the first three.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10), or of the
  *   documents that `large-store` writes to etcd (default and maximum 5).
  * - `--program FILE`: another build of the node, such as an earlier release. `kubernetes`, `inference-soak` and `large-store` ignore it.

@@ -18,7 +18,7 @@ export interface SearchReport {
   p95_ms: number | null;
 }
 
-export function post(url: string, body: string): Promise<string> {
+export function post(url: string, body: string | Buffer): Promise<string> {
   return new Promise((resolve, reject) => {
     const sent = request(
       url,

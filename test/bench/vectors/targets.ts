@@ -19,7 +19,7 @@ import { temporaryFolder, toCleanupScope } from "../../support/temporary.ts";
 import { until } from "../../support/until.ts";
 import { GrapeCluster } from "../../vectors/grape-cluster.ts";
 import { percentile, readRssMegabytes } from "../measure.ts";
-import { startProgram } from "../processes.ts";
+import { cpuSeconds, startProgram } from "../processes.ts";
 import { providePython } from "../../support/toolchain.ts";
 import { batchSize, type Dataset, getVectors, requirements } from "./datasets.ts";
 import { measureSearches, post, runLoad, type Search, type SearchReport } from "./load.ts";
@@ -54,6 +54,12 @@ export function toBatch(dataset: Dataset, first: number): string {
   return JSON.stringify({ documents });
 }
 
+/** Encodes in advance, because usearch's ingestion has no client whose time could count. */
+function encodeBatches({ count }: Dataset, encode: (first: number) => string): (first: number) => Buffer {
+  const bodies = Array.from({ length: count / batchSize }, (_, at) => Buffer.from(encode(at * batchSize)));
+  return (first) => bodies[first / batchSize] as Buffer;
+}
+
 /** @returns the vectors per second */
 export async function ingest({ count }: Dataset, write: (first: number) => Promise<unknown>): Promise<number> {
   const began = performance.now();
@@ -71,22 +77,25 @@ function toNodeSearches({ queries }: Trial, urls: readonly string[], consistency
   });
 }
 
-export async function measureNode(trial: Trial, quantization: "none" | "binary"): Promise<Reports> {
+export async function measureNode(trial: Trial, quantization: "none" | "bfloat16" | "binary"): Promise<Reports> {
   const { dataset, program } = trial;
   const config = { system: "grape", vectors: toOptions(trial, quantization) };
   const setup = { ...(await createNodeSetup(config)), command: program };
   let node = await spawnNode(setup);
   try {
-    const write = (body: string): Promise<string> => post(`${setup.url}/api/v1/documents/batch`, body);
+    const write = (body: string | Buffer): Promise<string> => post(`${setup.url}/api/v1/documents/batch`, body);
     const healthLatencies: number[] = [];
+    const bodies = encodeBatches(dataset, (first) => toBatch(dataset, first));
+    const startCpu = await cpuSeconds(node.process.pid ?? 0);
     const perSecond = await ingest(dataset, async (first) => {
-      const written = write(toBatch(dataset, first));
+      const written = write(bodies(first));
       while ((await Promise.race([written, delay(20)])) === undefined) {
         const start = performance.now();
         await (await fetch(`${setup.url}/health`)).text();
         healthLatencies.push(performance.now() - start);
       }
     });
+    const perCpuSecond = dataset.count / ((await cpuSeconds(node.process.pid ?? 0)) - startCpu);
     // The node saves its graph and ends its parser thread when it is idle.
     await delay(13_000);
     const searches = toNodeSearches(trial, [setup.url]);
@@ -99,10 +108,11 @@ export async function measureNode(trial: Trial, quantization: "none" | "binary")
     await node.ended;
     node = await spawnNode(setup);
     return {
-      [quantization === "none" ? "one node" : "one node, binary"]: {
+      [quantization === "none" ? "one node" : `one node, ${quantization}`]: {
         ...report,
         p95_ms_during_ingest: percentile(duringIngest, 0.95),
         ingested_per_second: perSecond,
+        ingested_per_cpu_second: perCpuSecond,
         max_health_ms_during_ingest: percentile(healthLatencies, 1),
         resident_mib: resident,
         index_mib: activity.index_memory_bytes / 2 ** 20,
@@ -132,11 +142,12 @@ export async function measureChroma(trial: Trial): Promise<Reports> {
     const { id } = JSON.parse(await until("Chroma responds", 180_000, () => post(collections, definition))) as {
       id: string;
     };
-    const perSecond = await ingest(dataset, (first) => {
+    const bodies = encodeBatches(dataset, (first) => {
       const embeddings = getVectors(dataset, first, batchSize).map((vector) => [...vector]);
       const ids = embeddings.map((_, at) => `${first + at}`);
-      return post(`${collections}/${id}/add`, JSON.stringify({ ids, embeddings }));
+      return JSON.stringify({ ids, embeddings });
     });
+    const perSecond = await ingest(dataset, (first) => post(`${collections}/${id}/add`, bodies(first)));
     const searches = queries.map((query): Search => {
       const include = ["distances", "documents", "metadatas"];
       const body = JSON.stringify({ query_embeddings: [[...query]], n_results: 10, include });

@@ -19,15 +19,17 @@ const targetRecall = 0.99;
 const widths = [16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512];
 
 const node = (trial: Trial): Promise<Reports> => measureNode(trial, "none");
+const half = (trial: Trial): Promise<Reports> => measureNode(trial, "bfloat16");
 const binary = (trial: Trial): Promise<Reports> => measureNode(trial, "binary");
-const allTargets = [node, binary, measureChroma, measureReplicas, measureCluster];
+const allTargets = [node, half, binary, measureChroma, measureReplicas, measureCluster];
 const clusterTargets = [measureReplicas, (trial: Trial): Promise<Reports> => measureCluster(trial, false)];
 
 const runs: Record<string, { load: () => Dataset | Promise<Dataset>; targets: typeof allTargets }> = {
   clustered: { load: () => generateVectors(100_000, 200), targets: allTargets },
   sentences: { load: () => embedSentences(20_000), targets: allTargets },
-  uniform: { load: () => generateVectors(20_000, 0), targets: [node, binary] },
+  uniform: { load: () => generateVectors(20_000, 0), targets: [node, half, binary] },
   small: { load: () => generateVectors(30_000, 200), targets: [node, measureCluster] },
+  node: { load: () => generateVectors(100_000, 200), targets: [node, half] },
   cluster: { load: () => generateVectors(100_000, 200), targets: clusterTargets },
   million: { load: () => generateVectors(1_000_000, 2_000), targets: [node] },
 };
@@ -56,16 +58,21 @@ function createIndex(dataset: Dataset): Index {
   });
 }
 
-/** Returns the vectors per second with two threads. */
-function measureParallelInserts(dataset: Dataset): number {
+/** Uses two threads. */
+function measureParallelInserts(dataset: Dataset): Record<string, number> {
   const { count, dimension, values } = dataset;
   const index = createIndex(dataset);
   const began = performance.now();
+  const before = process.cpuUsage();
   for (let first = 0; first < count; first += batchSize) {
     const keys = BigUint64Array.from({ length: batchSize }, (_, at) => BigInt(first + at));
     index.add(keys, values.slice(first * dimension, (first + batchSize) * dimension), 2);
   }
-  return (1000 * count) / (performance.now() - began);
+  const { user, system } = process.cpuUsage(before);
+  return {
+    ingested_per_second: (1000 * count) / (performance.now() - began),
+    ingested_per_cpu_second: (1e6 * count) / (user + system),
+  };
 }
 
 /** Finds the narrowest search that reaches the target recall. */
@@ -105,7 +112,7 @@ export async function measureVectors(names: string[], seconds: number, program: 
       found.flatMap((ids, at) => ids.filter((id) => truth[at]?.includes(id))).length / (10 * queryCount);
     const trial = { dataset, queries, seconds, program, recallOf };
     const { ef, report } = measureUsearch(trial);
-    const servers: Reports = { usearch: { ...report, ingested_per_second: measureParallelInserts(dataset) } };
+    const servers: Reports = { usearch: { ...report, ...measureParallelInserts(dataset) } };
     for (const measure of targets) Object.assign(servers, await measure({ ...trial, ef }));
     reports.push({ dataset: `${name}, ${count} x ${dimension}`, ef, servers });
   }
@@ -118,12 +125,19 @@ export async function measureVectors(names: string[], seconds: number, program: 
 export function describeVectors(reports: readonly DatasetReport[]): string {
   const comparisons = [
     ...["usearch", "Chroma", "Weaviate"].map((peer) => ["one node", peer]),
+    ...["usearch", "Weaviate", "one node"].map((peer) => ["one node, bfloat16", peer]),
     ...["three replicas", "three members", "three members, consistency one"].map((server) => [server, "Weaviate"]),
     ["three members", "three members, consistency one"],
     ["one of five", "one of three"],
     ...["one node", "three members"].map((server) => [`${server}, Qdrant API`, server]),
   ];
-  const units = { per_cpu_second: "searches per CPU second", ingested_per_second: "ingestion", loaded_mib: "memory" };
+  const units = {
+    per_cpu_second: "searches per CPU second",
+    ingested_per_second: "ingestion",
+    ingested_per_cpu_second: "ingestion per CPU second",
+    loaded_mib: "memory",
+    index_mib: "index memory",
+  };
   const lines = reports.flatMap(({ dataset, ef, servers }) => [
     `Vector search: ${dataset}${ef === undefined ? "" : `, ef ${ef}`}`,
     ...Object.entries(servers).map(([server, figures]) => {
