@@ -1,4 +1,5 @@
 /** Alerts for the `vectors` workload. */
+import { storeWarningShare } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import { toPromDuration, seconds } from "../../promql.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
@@ -6,9 +7,11 @@ import { records } from "./recordings.ts";
 
 export function vectorAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { searchLatency } = input.thresholds;
-  const { indexMemory, indexMemoryLimit, blocked, indexUp, replicasDegraded, embeddings } = metrics.vectors;
+  const { indexMemory, indexMemoryLimit, storeUsage, blocked, indexUp, replicasDegraded, embeddings } = metrics.vectors;
   const embedded = (labels: Record<string, string>) =>
     `sum by (cluster) (rate(${node(embeddings, labels, window("5m"))}))`;
+  const exceeds = (reason: string, usage: string, share: number) =>
+    `label_replace(max by (cluster) (${usage}) > ${share}, "reason", "${reason}", "", "")`;
   return {
     "HighSearchLatency/warning": {
       expression: `${recorded(records.searchSeconds)} > ${seconds(searchLatency)}`,
@@ -18,10 +21,13 @@ export function vectorAlerts({ node, recorded, metrics, input, window }: RuleCon
       description: `The p95 search latency is {{ $value | humanizeDuration }} (threshold ${toPromDuration(searchLatency)}).`,
     },
     "VectorCapacity/warning": {
-      expression: `max by (cluster) (${node(indexMemory)} / ${node(indexMemoryLimit)}) > 0.9`,
+      expression: [
+        exceeds("memory", `${node(indexMemory)} / ${node(indexMemoryLimit)}`, 0.9),
+        exceeds("store", node(storeUsage), storeWarningShare),
+      ].join(" or "),
       for: "5m",
-      summary: "The vector index of {{ $labels.cluster }} is nearly full",
-      description: "The vectors need {{ $value | humanizePercentage }} of the memory that the index may use.",
+      summary: "Cluster {{ $labels.cluster }} is running out of capacity for documents",
+      description: "The documents use {{ $value | humanizePercentage }} of the {{ $labels.reason }} limit.",
     },
     "VectorCapacity/critical": {
       expression: `max by (cluster, reason) (${node(blocked)}) == 1`,

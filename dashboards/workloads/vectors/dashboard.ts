@@ -44,6 +44,12 @@ function overviewRow({ metrics: { vectors }, select: { nodes } }: DashboardConte
         thresholds: badAbove(0.9, 0.7),
         alerts: ["VectorCapacity"],
       }),
+      gauge("Space in etcd", {
+        description: "The documents as a share of half of etcd's quota. At 100%, new documents are rejected.",
+        queries: [{ expression: maximum(nodes(vectors.storeUsage)), legend: "store" }],
+        thresholds: badAbove(0.9, 0.7),
+        alerts: ["VectorCapacity"],
+      }),
       gauge("Document limit", {
         description: "Documents as a share of vectors.max_documents.",
         queries: [{ expression: `${documents} / ${maximum(nodes(vectors.documentLimit))}`, legend: "documents" }],

@@ -24,6 +24,8 @@ export interface Reservation extends Disposable {
 /** Both must be exceeded. The remainder lets the store compact, and lets deletes reach the index. */
 const diskWatermark = { usedShare: 0.88, freeBytes: 10 * 1024 ** 3 };
 
+export const storeAdvice = "raise consensus.quota, delete documents, or see docs/runbooks/VectorCapacity.md";
+
 export class Capacity {
   readonly #engine: VectorEngine;
   readonly #settings: () => VectorSettings;
@@ -86,6 +88,11 @@ export class Capacity {
     return [...this.#checkTotals(next), ...(disk === undefined ? [] : [disk])];
   }
 
+  /** The share of their limit that the documents use in etcd. It is 0 on SQLite. */
+  get storeUsage(): number {
+    return this.#engine.totals.storedBytes / this.#settings().maxStoredBytes;
+  }
+
   reject({ reason, detail }: Shortage): ApiProblem {
     this.#metrics.rejected.inc({ reason });
     return vectorProblem("insufficient-storage", detail, { members: { reason } });
@@ -112,7 +119,7 @@ export class Capacity {
     }
     if (needed.storedBytes > 0 && storedBytes + needed.storedBytes > maxStoredBytes) {
       const figures = `the documents use ${formatSize(storedBytes)} of etcd, and this write would exceed half of etcd's quota (${formatSize(maxStoredBytes)})`;
-      shortages.push({ reason: "store", detail: `${figures}; raise consensus.quota, or delete documents` });
+      shortages.push({ reason: "store", detail: `${figures}; ${storeAdvice}` });
     }
     return shortages;
   }

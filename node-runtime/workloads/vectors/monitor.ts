@@ -1,10 +1,11 @@
 /** Reports the workload's state as gauges, health checks and activity. It polls the index, so that none of them waits for it. */
 import { workloadMetrics } from "@quorumkit/schema";
+import { storeWarningShare } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { Loop } from "../../common/loop.ts";
 import type { Limitation, ShardLayout, WorkloadContext } from "../workload.ts";
 import type { VectorContext } from "./context.ts";
-import type { Shortage } from "./capacity.ts";
+import { type Shortage, storeAdvice } from "./capacity.ts";
 import type { CollectionStats } from "./local-index/protocol.ts";
 
 const pollMilliseconds = 1_000;
@@ -19,6 +20,7 @@ export class Monitor {
   readonly #deps: VectorContext;
   #collections: readonly CollectionStats[] = [];
   #diskBytes = 0;
+  #storeUsage = 0;
   #shortages: readonly Shortage[] = [];
   #loop: Loop | undefined;
 
@@ -61,8 +63,16 @@ export class Monitor {
     const sorted = current.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
     this.#collections = sorted;
     this.#diskBytes = diskBytes;
+    this.#noteStoreUsage(capacity.storeUsage);
     this.#shortages = await capacity.listShortages().catch(() => this.#shortages);
     return sorted;
+  }
+
+  #noteStoreUsage(usage: number): void {
+    if (usage > storeWarningShare && this.#storeUsage <= storeWarningShare) {
+      this.#deps.log.warn(`the documents use ${Math.floor(100 * usage)}% of their space in etcd; ${storeAdvice}`);
+    }
+    this.#storeUsage = usage;
   }
 
   health(): HealthCheck[] {
@@ -125,6 +135,7 @@ export class Monitor {
     const definitions = workloadMetrics.vectors;
     for (const [definition, read] of [
       [definitions.documentLimit, () => settings().maxDocuments],
+      [definitions.storeUsage, () => this.#storeUsage],
       [definitions.indexUp, () => Number(this.limitation()?.isOutage !== true)],
       [definitions.replicasDegraded, () => Number(engine.checkReplicas?.().status === "degraded")],
       [definitions.indexMemory, () => this.#sum("memoryBytes")],

@@ -22,6 +22,9 @@ export function estimateVectorMemory(dimension: number, { m, binary, bfloat16 }:
   return Math.ceil((bits * dimension) / 8) + 8 * m + 120;
 }
 
+/** Documents beyond this share of their limit in etcd cause a warning. It comes early, because a move takes planning. */
+export const storeWarningShare = 0.7;
+
 /** Returns the part of a node's memory limit that the graphs may use. The rest is for requests, caches and the store. */
 export function computeIndexBudget(memoryLimit: number): number {
   return Math.max(memoryLimit / 8, Math.min(0.7 * memoryLimit, memoryLimit - 512 * 1024 * 1024));

@@ -29,6 +29,7 @@ export const vectorMetrics = {
     "1 while new documents are rejected, by reason (documents, memory, disk, store).",
     ["reason"],
   ),
+  storeUsage: gauge("db_store_usage_ratio", "Size of the documents in etcd, as a share of half of its quota."),
   diskUsage: gauge("db_disk_usage_bytes", "Size of the store and the search index on disk."),
   diskReads: counter("db_disk_reads_total", "Blocks of 512 bytes that the node process has read from disk."),
   diskWrites: counter("db_disk_writes_total", "Blocks of 512 bytes that the node process has written to disk."),

@@ -4,7 +4,7 @@ import { histogram } from "../../../testing/sample.ts";
 export const vectorCases: CasesOf<"vectors"> = ({ node, metrics }) => {
   const searched = (suffix: string, labels: object) =>
     node(`${metrics.vectors.searchDuration}${suffix}`, { ...labels });
-  const { indexMemory, indexMemoryLimit, blocked, indexUp, replicasDegraded, embeddings } = metrics.vectors;
+  const { indexMemory, indexMemoryLimit, storeUsage, blocked, indexUp, replicasDegraded, embeddings } = metrics.vectors;
   const memory = (percent: number) => ({ [node(indexMemory)]: `${percent}x20`, [node(indexMemoryLimit)]: "100x20" });
   const embedded = (errors: number) => ({
     [node(embeddings, { result: "error" })]: `0+${errors}x20`,
@@ -12,8 +12,27 @@ export const vectorCases: CasesOf<"vectors"> = ({ node, metrics }) => {
   });
   return {
     "VectorCapacity/warning": {
-      fires: [{ about: "the index uses 95%", series: memory(95), at: "10m", alerts: [{ value: "95%" }] }],
-      silent: [{ about: "the index uses 85%", series: memory(85), at: "10m" }],
+      fires: [
+        {
+          about: "the index uses 95%",
+          series: memory(95),
+          at: "10m",
+          alerts: [{ labels: { reason: "memory" }, value: "95%" }],
+        },
+        {
+          about: "the documents use 75% of their space in etcd",
+          series: { ...memory(50), [node(storeUsage)]: "0.75x20" },
+          at: "10m",
+          alerts: [{ labels: { reason: "store" }, value: "75%" }],
+        },
+      ],
+      silent: [
+        {
+          about: "the index uses 85%, and etcd 65%",
+          series: { ...memory(85), [node(storeUsage)]: "0.65x20" },
+          at: "10m",
+        },
+      ],
     },
     "VectorCapacity/critical": {
       fires: [
