@@ -123,6 +123,14 @@ test("writes every used option to the file", () => {
   );
 });
 
+test("a large quota keeps more log entries in memory only if the memory limit allows it", () => {
+  const entries = ["2Gi", "8Gi", "32Gi"].map((memory) => {
+    const file = renderConfig({ consensus: { engine: "etcd", quota: "10Gi" }, resources: { limits: { memory } } });
+    return file["snapshot-catchup-entries"];
+  });
+  assert.deepEqual(entries, [500, 1_365, 5_000]);
+});
+
 test("listens on loopback without certificates, regardless of api.host", () => {
   const security = { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } };
   const file = renderConfig({ api: { host: "0.0.0.0" }, security });

@@ -1,6 +1,14 @@
 /** Derives the settings of a managed etcd from the node's config. Pure. */
 import { join } from "node:path";
-import { defaultEnginePorts, isLoopback, type NodeConfig, parseDuration, quotaOf, writeYaml } from "@quorumkit/schema";
+import {
+  defaultEnginePorts,
+  isLoopback,
+  type NodeConfig,
+  parseDuration,
+  parseSize,
+  quotaOf,
+  writeYaml,
+} from "@quorumkit/schema";
 import { EtcdError } from "./errors.ts";
 
 /** An entry of etcd's `initial-cluster`. */
@@ -56,6 +64,8 @@ export interface EtcdPlan {
   quota: number;
   /** Number of log entries between snapshots. */
   snapshotCount: number;
+  /** Number of log entries that stay in memory for slow followers. */
+  catchUpEntries: number;
   /** Number of revisions that compaction retains. */
   keptRevisions: number;
   /** Path of the etcd binary, if configured. */
@@ -110,6 +120,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
     election: Math.max(Math.round(parseDuration(consensus.electionTimeout)), 5 * heartbeat),
     quota: quotaOf(config),
     snapshotCount: consensus.snapshotThreshold,
+    catchUpEntries: countCatchUpEntries(config),
     keptRevisions: consensus.maxLogSize,
     binary: consensus.binary,
     logRaftEvents: config.monitoring.logRaftEvents,
@@ -241,7 +252,7 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
     "pre-vote": true,
     "strict-reconfig-check": true,
     "snapshot-count": plan.snapshotCount,
-    "snapshot-catchup-entries": catchUpEntries(plan),
+    "snapshot-catchup-entries": plan.catchUpEntries,
     "auto-compaction-mode": "revision",
     "auto-compaction-retention": String(plan.keptRevisions),
     "quota-backend-bytes": plan.quota,
@@ -263,11 +274,12 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
 
 /**
  * Returns the number of log entries kept for slow followers; a follower that is further behind gets a snapshot. Every member
- * holds them in memory and each can be as large as a request, so they are limited by the quota.
+ * holds them in memory and each can be as large as a request, so they are limited by the quota and the memory limit.
  */
-function catchUpEntries({ keptRevisions, quota }: EtcdPlan): number {
-  const fitting = Math.max(minCatchUpEntries, Math.floor(quota / maximumRequestBytes));
-  return Math.min(keptRevisions, maxCatchUpEntries, fitting);
+function countCatchUpEntries(config: NodeConfig): number {
+  const bytes = Math.min(quotaOf(config), parseSize(config.resources.limits.memory) / 4);
+  const fitting = Math.max(minCatchUpEntries, Math.floor(bytes / maximumRequestBytes));
+  return Math.min(config.consensus.maxLogSize, maxCatchUpEntries, fitting);
 }
 
 /** @param host a caller's certificate must be valid for this name, because the CA may also issue certificates to others */

@@ -102,7 +102,7 @@ export const consensus = section(
     }),
     maxLogSize: option(z.int().min(1_000).max(10_000_000).default(10_000), {
       description:
-        "Number of revisions that compaction keeps, so that a watch can start from a past revision. Fewer are kept if they are large: on etcd, if they would fill half of the quota; on SQLite, if they exceed both an average of 10 kB each and the size of the live data. Members also keep up to 5000 of them (at most the size of the quota) in memory for lagging followers.",
+        "Number of revisions that compaction keeps, so that a watch can start from a past revision. Fewer are kept if they are large: on etcd, if they would fill half of the quota; on SQLite, if they exceed both an average of 10 kB each and the size of the live data. Members also keep 500 to 5000 of them in memory for lagging followers, depending on the quota and the memory limit.",
       unit: "revisions",
       apply: "rolling",
       impact: "none",

@@ -165,6 +165,8 @@ export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise
   } finally {
     await filled.stop();
   }
+  // Otherwise the disk would need space for three copies.
+  await rm(filledDirectory, { recursive: true });
   const peerUrl = ownPeerUrl(config);
   await restoreSnapshot({
     etcdutl,

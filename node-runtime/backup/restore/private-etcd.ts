@@ -130,6 +130,8 @@ async function privatePlan({ directory, quotaBytes, binary }: PrivateEtcdOptions
     quota: quotaBytes,
     logRaftEvents: false,
     snapshotCount: 10_000,
+    // It has no followers, and all restored data passes through its log. etcd would read 0 as 5,000.
+    catchUpEntries: 1,
     keptRevisions: 5_000,
     binary: binary.path,
   };
