@@ -10,6 +10,7 @@ import type { IntegrityReport } from "../cluster/integrity.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeQuorumShortfall } from "../cluster/membership/quorum.ts";
 import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
+import { maxHashedBytes, tooLargeToHash } from "../etcd/database-file.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { Checksum } from "../store/store.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
@@ -74,14 +75,18 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["health"],
         summary: "Get the checksum and revision of this node's state",
         description: "GET /api/v1/cluster/integrity compares all members at one revision.",
-        response: { 200: checksumResponse, ...problemResponses(503) },
+        response: { 200: checksumResponse, ...problemResponses(409, 503) },
       },
     },
     async () => {
+      const { engine } = getCluster(deps);
+      if (engine === "etcd" && ((await deps.store.status()).sizeBytes ?? 0) > maxHashedBytes) {
+        throw new ApiProblem("conflict", `${tooLargeToHash}; POST /admin/cluster/repair compares the members anyway`);
+      }
       running ??= deps.store.checksum().finally(() => {
         running = undefined;
       });
-      return { ...(await running), node_id: deps.identity.nodeId, engine: getCluster(deps).engine };
+      return { ...(await running), node_id: deps.identity.nodeId, engine };
     },
   );
   app.get(
@@ -90,7 +95,8 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["cluster"],
         summary: "Check that all members have the same state",
-        description: "Compares etcd's HashKV of every member at one revision. A consistent result is cached for 10 s.",
+        description:
+          "Compares etcd's HashKV of every member at one revision. A consistent result is cached for 10 s. Above 2 GiB, the status is unknown unless etcd reports corruption.",
         response: { 200: integrityResponse, ...problemResponses(503) },
       },
     },
@@ -109,7 +115,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "Compare all members and get repair steps",
         description:
-          "This request overwrites nothing. To repair a member that differs, replace it, so that it copies the state from the others. If the node that receives the request has a search index, it also repairs that index from the store.",
+          "This request overwrites nothing, but writes wait while the members hash their state. To repair a member that differs, replace it, so that it copies the state from the others. If the node that receives the request has a search index, it also repairs that index from the store.",
         body: z
           .strictObject({
             repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync"),
@@ -124,7 +130,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async ({ body }) => {
       startIndexRepair(body?.accept_partial_data === true);
-      return { ...repairBody(await getCluster(deps).integrity.check()), index };
+      return { ...repairBody(await getCluster(deps).integrity.check(true)), index };
     },
   );
   app.get(

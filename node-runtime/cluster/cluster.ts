@@ -65,7 +65,7 @@ export interface Cluster {
    * @throws StoreError, in which case they may not have been written
    */
   recordEvents(events: readonly ClusterEvent[]): Promise<void>;
-  readonly integrity: { readonly last: IntegrityReport | null; check(): Promise<IntegrityReport> };
+  readonly integrity: { readonly last: IntegrityReport | null; check(force?: boolean): Promise<IntegrityReport> };
   readonly membership: MembershipChanges;
   stats(): ClusterStats;
   /** Publishes this node's presence record immediately. */

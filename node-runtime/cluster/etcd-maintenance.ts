@@ -1,4 +1,5 @@
 /** Maintenance of the running local etcd: probing, restarting, compacting, and recovering from an exceeded quota. */
+import { measureDefragmentation } from "../etcd/database-file.ts";
 import type { ManagedEtcd } from "../etcd/supervisor.ts";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import { hasAlarm } from "../store/etcd/alarms.ts";
@@ -67,7 +68,7 @@ function toRevisionCompare(compare: Compare) {
 }
 
 interface EtcdMaintenanceOptions {
-  etcd: Pick<ManagedEtcd, "state" | "restart">;
+  etcd: Pick<ManagedEtcd, "state" | "restart" | "plan">;
   /** Client of the local etcd. */
   client: EtcdClient;
   monitor: MemberMonitor;
@@ -88,6 +89,7 @@ export class EtcdMaintenance {
   readonly #options: EtcdMaintenanceOptions;
   readonly #unsubscribe: () => void;
   #unresponsiveSince: number | undefined;
+  #defragmentedBytes = 0;
   #plannedRestarts = 0;
 
   constructor(options: EtcdMaintenanceOptions) {
@@ -104,6 +106,10 @@ export class EtcdMaintenance {
     const { etcd } = this.#options;
     if (etcd.state.phase !== "running" || !etcd.state.serving) return { state: "exited" };
     if (this.#unresponsiveSince === undefined) return { state: "responsive" };
+    // A restart would abort a defragmentation, which can take minutes. The time counts from its latest progress.
+    const bytes = measureDefragmentation(etcd.plan);
+    if (bytes !== this.#defragmentedBytes) this.#unresponsiveSince = performance.now();
+    this.#defragmentedBytes = bytes;
     return { state: "unresponsive", milliseconds: performance.now() - this.#unresponsiveSince };
   }
 

@@ -1,4 +1,5 @@
 /** Compares the state of all members: etcd's HashKV at one revision. */
+import { maxHashedBytes, tooLargeToHash } from "../etcd/database-file.ts";
 import { hasAlarm } from "../store/etcd/alarms.ts";
 import { GrpcError } from "../grpc/status.ts";
 import { noMemberId } from "./membership/etcd-admin.ts";
@@ -39,12 +40,24 @@ export class IntegrityChecker {
     return this.#last;
   }
 
-  /** Runs a check now. Concurrent callers share the report. */
-  check(): Promise<IntegrityReport> {
+  /**
+   * Runs a check now. Concurrent callers share the report.
+   * @param force whether to compare even a large store that shows no sign of corruption
+   */
+  async check(force = false): Promise<IntegrityReport> {
+    if (!force && this.#last?.status !== "divergent") {
+      const { reports } = await this.#context.poller.pollFresh();
+      if (isLargeAndUnsuspected(reports)) return this.#skip();
+    }
     this.#running ??= this.#check().finally(() => {
       this.#running = undefined;
     });
     return this.#running;
+  }
+
+  #skip(): IntegrityReport {
+    const checkedAt = new Date(this.#context.now());
+    return { status: "unknown", checkedAt, revision: null, members: [], differing: [], reason: tooLargeToHash };
   }
 
   async #check(): Promise<IntegrityReport> {
@@ -117,7 +130,10 @@ export class IntegrityChecker {
     };
   }
 
-  async #fetchHash({ member, reachable, errors, error }: MemberReport, revision: number | null): Promise<MemberHash> {
+  async #fetchHash(
+    { member, reachable, errors, error, sizeBytes }: MemberReport,
+    revision: number | null,
+  ): Promise<MemberHash> {
     const hasCorruptAlarm = hasAlarm(errors, "CORRUPT");
     const base = {
       name: getMemberName(member),
@@ -132,7 +148,7 @@ export class IntegrityChecker {
     if (member.learner) return { ...base, missing: "learner" };
     if (!reachable || revision === null) return { ...base, missing: "unreachable" };
     // A hash reads the whole state.
-    const timeoutMilliseconds = 30_000;
+    const timeoutMilliseconds = 30_000 * Math.max(1, Math.ceil((sizeBytes ?? 0) / maxHashedBytes));
     try {
       const response = await this.#context.clients.use(member, (client) =>
         client.hashKv(revision, { timeoutMilliseconds }),
@@ -143,6 +159,12 @@ export class IntegrityChecker {
       return { ...base, missing: "unreachable", error: message };
     }
   }
+}
+
+/** With a CORRUPT alarm, writes have stopped anyway, and the hashes show which member to replace. */
+function isLargeAndUnsuspected(reports: readonly MemberReport[]): boolean {
+  const isLarge = reports.some(({ sizeBytes }) => (sizeBytes ?? 0) > maxHashedBytes);
+  return isLarge && !reports.some(({ errors }) => hasAlarm(errors, "CORRUPT"));
 }
 
 /** Returns true if a compaction interfered with the comparison. */

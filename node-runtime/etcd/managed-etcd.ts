@@ -14,6 +14,7 @@ import { replaceFile } from "../common/files.ts";
 import { type DirectoryLock, lockDirectory } from "../store/embedded/lock.ts";
 import { readMaterial } from "../tls/material.ts";
 import { type EtcdBinary, locateEtcd } from "./binary.ts";
+import { isTooLargeToHash } from "./database-file.ts";
 import { EtcdError, fileError } from "./errors.ts";
 import { stopLeftover } from "./leftover.ts";
 import { etcdConfigYaml, type EtcdPlan, type EtcdHostInfo } from "./plan.ts";
@@ -49,8 +50,9 @@ export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<Man
   const lock = await lockData(dataDirectory);
   try {
     const hostInfo = await prepareHost(plan, log, stopLimitMilliseconds);
-    await writeConfig(plan, etcdConfigYaml(plan, hostInfo));
-    const supervisor = new EtcdSupervisor({ plan, log, binary, stopLimitMilliseconds, backoff, release: lock.release });
+    const configure = () => writeConfig(plan, etcdConfigYaml(plan, { ...hostInfo, isLarge: isTooLargeToHash(plan) }));
+    const { release } = lock;
+    const supervisor = new EtcdSupervisor({ plan, log, binary, stopLimitMilliseconds, backoff, configure, release });
     await supervisor.start(signal);
     return supervisor;
   } catch (error) {

@@ -9,6 +9,7 @@ import {
   quotaOf,
   writeYaml,
 } from "@quorumkit/schema";
+import { maxHashedBytes } from "./database-file.ts";
 import { EtcdError } from "./errors.ts";
 
 /** An entry of etcd's `initial-cluster`. */
@@ -217,11 +218,13 @@ export interface EtcdHostInfo {
   listenAddress?: string;
   /** The host name shared by all nodes' certificates, if any. */
   commonHost?: string | undefined;
+  /** Whether the database is too large to hash at startup, which blocks the other members too. */
+  isLarge?: boolean;
 }
 
 /** Renders the config file. It contains key paths, never keys. */
 export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): string {
-  const { listenAddress = plan.listenHost, commonHost } = hostInfo;
+  const { listenAddress = plan.listenHost, commonHost, isLarge = false } = hostInfo;
   const { tls, start } = plan;
   const scheme = tls === undefined ? "http" : "https";
   const members = start.initialCluster.length > 0 ? start.initialCluster : [plan];
@@ -260,8 +263,9 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
     "bootstrap-defrag-threshold-megabytes": Math.max(1, Math.floor((plan.quota * defragThresholdRatio) / 1024 ** 2)),
     "max-txn-ops": maximumTransactionOperations,
     "max-request-bytes": maximumRequestBytes,
-    "feature-gates": "InitialCorruptCheck=true,CompactHashCheck=true",
-    "corrupt-check-time": nanoseconds(corruptCheckMilliseconds),
+    "feature-gates": `InitialCorruptCheck=${!isLarge},CompactHashCheck=true`,
+    // The database can grow too large while etcd runs. Until it has, the node's own integrity check compares the members.
+    "corrupt-check-time": plan.quota > maxHashedBytes ? 0 : nanoseconds(corruptCheckMilliseconds),
     "compact-hash-check-time": nanoseconds(compactHashCheckMilliseconds),
     "watch-progress-notify-interval": nanoseconds(watchProgressMilliseconds),
     "enable-grpc-gateway": false,

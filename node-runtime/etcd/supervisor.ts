@@ -17,6 +17,8 @@ export type EtcdState = ProcessState<EtcdError>;
 export type ManagedEtcd = Omit<EtcdSupervisor, "start">;
 
 interface EtcdSupervisorOptions extends Required<Omit<ManagedEtcdOptions, "signal">> {
+  /** Writes the config file. Called before each start. */
+  configure: () => Promise<void>;
   /** Called once, at the end of `stop`. */
   release: () => void;
 }
@@ -81,6 +83,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
   protected async spawn(): Promise<ChildProcess> {
     const relay = new LogRelay(this.log);
     this.#relay = relay;
+    await this.#options.configure();
     await requireIntactLog(this.plan);
     return spawnEtcd(this.plan, this.#options.binary, (line, ending) => {
       const kept = relay.take(line, ending);

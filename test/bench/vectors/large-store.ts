@@ -91,7 +91,7 @@ export async function measureLargeStore(
 }
 
 async function fill(member: Member, documents: number, checksums: Map<string, number>): Promise<void> {
-  await repeat(Math.floor(documents / batchSize), 2, async (batch) => {
+  await repeat(Math.floor(documents / batchSize), 4, async (batch) => {
     const batchDocuments = Array.from({ length: batchSize }, (_, at) => {
       const seed = batch * batchSize + at;
       const padding = randomBytes(paddingBytes).toString("base64");
