@@ -131,6 +131,14 @@ test("a large quota keeps more log entries in memory only if the memory limit al
   assert.deepEqual(entries, [500, 1_365, 5_000]);
 });
 
+test("etcd does not hash a database that is large, or that can become large while it runs", () => {
+  const plan = planEtcd(testConfig("/data", { consensus: { engine: "etcd", quota: "3Gi" } }), noStart);
+  const render = (isLarge: boolean): unknown => parse(etcdConfigYaml(plan, { isLarge }));
+  const gates = (initial: boolean) => `InitialCorruptCheck=${initial},CompactHashCheck=true`;
+  assert.partialDeepStrictEqual(render(false), { "feature-gates": gates(true), "corrupt-check-time": 0 });
+  assert.partialDeepStrictEqual(render(true), { "feature-gates": gates(false), "corrupt-check-time": 0 });
+});
+
 test("listens on loopback without certificates, regardless of api.host", () => {
   const security = { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } };
   const file = renderConfig({ api: { host: "0.0.0.0" }, security });
