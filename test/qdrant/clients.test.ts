@@ -25,7 +25,12 @@ const apiKeys = [
 ];
 const security = { auth: { enabled: true }, api_keys: apiKeys };
 
-async function testClients(t: TestContext, url: string, certificate?: string): Promise<void> {
+async function testClients(
+  t: TestContext,
+  url: string,
+  engine: "usearch" | "weaviate",
+  certificate?: string,
+): Promise<void> {
   const ollama = await MockOllama.start({ models: [{ name: "all-minilm:latest" }] });
   t.after(() => ollama.refuse());
   const env = {
@@ -33,6 +38,7 @@ async function testClients(t: TestContext, url: string, certificate?: string): P
     HOME: folderFor(t),
     PYTHONPYCACHEPREFIX: join(python, "../../bytecode"),
     HAYSTACK_TELEMETRY_ENABLED: "false",
+    MEM0_TELEMETRY: "false",
     OLLAMA_HOST: ollama.url,
     QDRANT_URL: url,
     QDRANT_API_KEY: key,
@@ -51,22 +57,26 @@ async function testClients(t: TestContext, url: string, certificate?: string): P
     const output = await run("bash", ["-e", "-o", "pipefail", "-c", step?.commands ?? "false"], limited);
     assert.ok(matchesOutput(step?.output ?? "", output), output);
   });
-  for (const program of ["langchain_start.py", "llamaindex_start.py"]) {
+  const hybrid = engine === "usearch" ? ["hybrid_start.py"] : [];
+  for (const program of ["langchain_start.py", "llamaindex_start.py", "mem0_start.py", ...hybrid]) {
     await t.test(`${program} prints the same as with :memory:`, async () => {
-      const expected = await run(python, [program], { ...options, env: { ...env, QDRANT_URL: ":memory:" } });
+      const expected = await run(python, [program, engine], { ...options, env: { ...env, QDRANT_URL: ":memory:" } });
       assert.match(expected, /Raft elects a leader/);
-      assert.equal(await run(python, [program], options), expected);
+      assert.equal(await run(python, [program, engine], options), expected);
     });
   }
   await t.test("LangChain.js", async () => {
     await run(process.execPath, ["langchain-start.ts"], options);
+  });
+  await t.test("the requests of AnythingLLM, Dify and n8n", async () => {
+    await run(process.execPath, ["applications.ts"], options);
   });
   await t.test("Haystack's document store tests", async () => {
     const report = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider", "haystack_suite.py"], options);
     assert.match(report, /\b74 passed, 9 skipped/);
   });
   await t.test("random operations have the same results as with :memory:", async (step) => {
-    step.diagnostic(await run(python, ["differential.py", String(testSeed), "6", "150"], options));
+    step.diagnostic(await run(python, ["differential.py", String(testSeed), "6", "150", engine], options));
   });
 }
 
@@ -104,7 +114,7 @@ test("on one node", async (t) => {
   const setup = await createNodeSetup({ system: "grape", security });
   await spawnNode(setup);
   t.after(setup.remove);
-  await testClients(t, setup.url);
+  await testClients(t, setup.url, "usearch");
   await t.test("a large collection", () => testLargeCollection(new VectorClient(setup.url, key)));
 });
 
@@ -154,6 +164,6 @@ test("on three members with Weaviate, through the load balancer with TLS", async
   });
   assert.ok(spec, JSON.stringify(errors));
   const balancer = await startBalancer(t, spec, running.cluster.members, { status, metrics, requests });
-  await testClients(t, `https://localhost:${https}`, certFile);
+  await testClients(t, `https://localhost:${https}`, "weaviate", certFile);
   await t.test("a large collection", () => testLargeCollection(new VectorClient(balancer.url, key)));
 });

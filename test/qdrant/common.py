@@ -29,3 +29,9 @@ def embed(text):
     for word in re.findall(r"\w+", text.lower()):
         vector[zlib.crc32(word.encode()) % DIMENSION] += 1
     return vector
+
+
+def embed_sparse(text):
+    """Returns the indices and the values of a bag of words."""
+    indices = list({zlib.crc32(word.encode()) for word in re.findall(r"\w+", text.lower())})
+    return indices, [1 + zlib.crc32(f"{index} {text}".encode()) % 997 / 2_000 for index in indices]

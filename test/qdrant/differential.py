@@ -1,6 +1,6 @@
 """Runs seeded random operations on a server and on `QdrantClient(":memory:")`, and compares every result.
 
-Usage: differential.py FIRST_SEED SEEDS STEPS
+Usage: differential.py FIRST_SEED SEEDS STEPS ENGINE
 """
 
 import math
@@ -9,6 +9,7 @@ import sys
 import uuid
 import warnings
 from collections import Counter
+from datetime import datetime, timedelta
 
 from common import API_KEY, URL
 from qdrant_client import QdrantClient
@@ -19,13 +20,17 @@ DIMENSION = 6
 WORDS = ["red", "Red", "green", "blue sky", "", "żółć", 'a"b\\', "5", "x" * 200]
 DATES = ["2025-12-31T23:30:00-02:00", "2026-01-01T00:00:00Z", "2026-01-01 12:00:00", "2026-03-01", "2027-01-01T00:00:00.5Z"]
 KEYS = ["color", "size", "tags", "when", "meta.color", "meta.size", "meta.deep.tags", "items[].size", "meta", "missing"]
+TEXT_KEYS = ["content", "page_content", "text"]
+SPARSE = {"bm25": m.SparseVectorParams(modifier=m.Modifier.IDF), "splade": m.SparseVectorParams()}
 SELECTORS = ["color", "meta.size", "meta.deep", "items[].size", "tags", "page_content", "content", "text", "missing"]
 
 
 class Generator(random.Random):
-    def __init__(self, seed):
+    def __init__(self, seed, searches_sparse):
         super().__init__(seed)
+        self.sparse = {} if seed % 5 == 0 else SPARSE
         self.name = ["", "dense"][seed % 2]
+        self.searched = [self.name, *(self.sparse if searches_sparse else [])]
         self.distance = [m.Distance.COSINE, m.Distance.DOT, m.Distance.EUCLID][seed % 3]
         integers = [*range(25), *(self.getrandbits(self.randint(6, 64)) for _ in range(25)), 2**64 - 1, 2**53 + 1]
         uuids = [str(uuid.UUID(int=self.getrandbits(128))) for _ in range(40)]
@@ -44,6 +49,13 @@ class Generator(random.Random):
     def vector(self):
         return [self.uniform(-1, 1) for _ in range(DIMENSION)]
 
+    def sparse_vector(self):
+        indices = self.sample([*range(12), 2**32 - 1], self.randint(0, 5))
+        return m.SparseVector(indices=indices, values=[self.uniform(-1, 2) for _ in indices])
+
+    def sentence(self, most=6):
+        return " ".join(self.some(lambda: self.choice(["red", "Green,", "blue", "sky", "żółć", "5", "long"]), most))
+
     def value(self):
         word, number = self.choice(WORDS), self.randint(-2, 6)
         mixed = self.some(lambda: self.choice([self.choice(WORDS), self.randint(0, 3)]), 3)
@@ -56,25 +68,35 @@ class Generator(random.Random):
         payload = self.fields(["color", "size", "tags"])
         nested = {
             "when": self.choice(DATES),
+            "file": self.choice([self.choice(WORDS), self.randint(0, 3), self.sample(WORDS, 2), None]),
             "meta": {**self.fields(["color", "size"]), "deep": self.fields(["tags"])},
             "items": self.some(lambda: self.fields(["size", "color"]), 3),
         }
         payload.update({name: value for name, value in nested.items() if self.random() < 0.6})
-        texts = [self.choice(WORDS), "long text " * 300, self.value()]
-        payload.update({name: self.choice(texts) for name in ["content", "page_content", "text"] if self.random() < 0.4})
+        texts = [self.choice(WORDS), self.sentence(), self.sentence(), "long text " * 300, self.value()]
+        payload.update({name: self.choice(texts) for name in TEXT_KEYS if self.random() < 0.4})
         return payload
 
+    def sortable_payload(self):
+        """Only one point gets these values, because Qdrant does not define the order of equal ones."""
+        rank = self.choice([self.uniform(-9, 9), self.randint(-(10**9), 10**9), [self.random(), self.random()], "none"])
+        seen = datetime(2026, 1, 1) + timedelta(seconds=self.uniform(0, 1e8))
+        return {**self.payload(), "rank": rank, "seen": seen.isoformat()}
+
     def point(self, id):
-        vector = {self.name: self.vector()} if self.name else self.vector()
-        return m.PointStruct(id=id, vector=vector if self.random() < 0.9 else {}, payload=self.maybe(self.payload, 0.95))
+        sparse = {name: self.sparse_vector() for name in self.sparse if self.random() < 0.7}
+        vector = {self.name: self.vector(), **sparse} if self.name or sparse else self.vector()
+        return m.PointStruct(id=id, vector=vector if self.random() < 0.9 else sparse, payload=self.maybe(self.sortable_payload, 0.95))
 
     def condition(self, depth):
-        key = self.choice(KEYS)
+        key = self.choice(self.choice([KEYS, KEYS, TEXT_KEYS]))
         values = self.choice([self.sample(WORDS, self.randint(0, 3)), self.sample(range(5), self.randint(1, 3))])
         bounds = self.sample(["gt", "gte", "lt", "lte"], self.randint(1, 2))
         value = self.choice([self.choice(WORDS), self.randint(0, 4), self.random() < 0.5])
+        words = self.sentence(2)
         tests = [
             {"match": m.MatchValue(value=value)},
+            {"match": self.choice([m.MatchText(text=words), m.MatchTextAny(text_any=words), m.MatchPhrase(phrase=words)])},
             {"match": m.MatchAny(any=values)},
             {"match": m.MatchExcept(**{"except": values})},
             {"range": m.Range(**{bound: self.randint(-4, 12) / 2 for bound in bounds})},
@@ -94,7 +116,7 @@ class Generator(random.Random):
     def view(self):
         keys = self.sample(SELECTORS, self.randint(1, 3))
         payload = self.choice([True, True, False, keys, m.PayloadSelectorExclude(exclude=keys)])
-        return {"with_payload": payload, "with_vectors": self.random() < 0.5}
+        return {"with_payload": payload, "with_vectors": self.choice([True, False, [self.choice([self.name, *self.sparse])]])}
 
     def query(self, stored):
         vector = self.vector()
@@ -108,17 +130,43 @@ class Generator(random.Random):
             "score_threshold": None if query is None else self.maybe(lambda: self.uniform(-0.5, 2), 0.3),
         }
 
+    def order(self):
+        key, start = self.choice([("rank", self.uniform(-5, 5)), ("seen", "2027-06-01T00:00:00Z")])
+        return self.choice([key, m.OrderBy(key=key, direction=self.choice(list(m.Direction)), start_from=self.maybe(lambda: start))])
+
+    def stage(self, depth=0):
+        """Returns the arguments of a query with prefetches, a sparse vector or both."""
+        prefetch = [self.prefetch(depth + 1) for _ in range(self.randint(1, 3))] if self.random() < [0.7, 0.2, 0][depth] else None
+        common = {"prefetch": prefetch, "limit": self.randint(1, 15)}
+        if prefetch and self.random() < 0.7:
+            weights = [self.uniform(0.5, 2) for _ in prefetch]
+            fusions = [m.FusionQuery(fusion=m.Fusion.RRF), m.RrfQuery(rrf=m.Rrf(k=self.randint(1, 60), weights=weights))]
+            # The reference fuses Euclidean distances as if higher were better.
+            if self.distance != m.Distance.EUCLID and depth == 0:
+                fusions.append(m.FusionQuery(fusion=m.Fusion.DBSF))
+            return {**common, "query": self.choice(fusions)}
+        using = self.choice(self.searched)
+        return {**common, "query": self.sparse_vector() if using in SPARSE else self.vector(), "using": using or None}
+
+    def prefetch(self, depth):
+        threshold = self.maybe(lambda: self.uniform(0, 1), 0.2)
+        # The reference joins the `should` lists of two stages, and then returns points that the outer filter excludes.
+        filter = self.maybe(lambda: m.Filter(must=[self.filter()]), 0.2)
+        return m.Prefetch(**self.stage(depth), filter=filter, score_threshold=threshold)
+
     def operation(self, reference, name):
         """Returns the name of a method of the client, and its arguments."""
         records = reference.scroll(name, limit=1000, with_vectors=True)[0]
         stored = [record.id for record in records]
-        with_vector = [record.id for record in records if record.vector]
+        with_vector = [record.id for record in records if isinstance(record.vector, list) or self.name in record.vector]
         filter = self.maybe(self.filter, 0.8)
         selection = self.sample(stored, min(3, len(stored))) if stored and self.random() < 0.5 else self.filter()
         ids = self.some_ids(20)
         batch = m.Batch(ids=ids, vectors={self.name: [self.vector() for _ in ids]}, payloads=[self.payload() for _ in ids])
         requests = self.some(lambda: m.QueryRequest(**self.query(with_vector), filter=filter, with_payload=True), 3)
         nested = {"payload": self.fields(["size", "tags"]), "key": self.choice(["meta", "meta.deep", "color"])}
+        rare_filter = self.maybe(self.filter, 0.3)
+        exact = m.SearchParams(exact=self.random() < 0.5)
         weighted = [
             (5, "upsert", {"points": [self.point(id) for id in ids]}),
             (1, "upsert", {"points": batch}),
@@ -132,6 +180,10 @@ class Generator(random.Random):
             (5, "count", {"count_filter": filter}),
             (8, "scroll", {"scroll_filter": filter, "limit": self.randint(1, 40), "offset": self.maybe(lambda: self.choice(self.ids)), **self.view()}),
             (8, "query_points", {**self.query(with_vector), "query_filter": filter, **self.view()}),
+            (8, "query_points", {**self.stage(), "offset": self.randint(0, 2), "query_filter": rare_filter, "search_params": exact, **self.view()}),
+            (4, "query_points_groups", {**self.stage(), "group_by": "file", "group_size": self.randint(1, 4), "query_filter": rare_filter, **self.view()}),
+            (2, "scroll", {"order_by": self.order(), "scroll_filter": rare_filter, "limit": self.randint(1, 40), **self.view()}),
+            (1, "query_points", {"query": m.OrderByQuery(order_by=self.order()), "offset": self.randint(0, 2), "query_filter": rare_filter}),
             (1, "query_batch_points", {"requests": requests}),
         ]
         return self.choices(weighted, [weight for weight, *_ in weighted])[0][1:]
@@ -165,14 +217,14 @@ def compare(actual, expected, path="result"):
         assert is_close or actual == expected, (path, actual, expected)
 
 
-def main(first_seed, seeds, steps):
+def main(first_seed, seeds, steps, engine):
     clients = [QdrantClient(URL, api_key=API_KEY, timeout=60), QdrantClient(":memory:")]
     counts = Counter()
     for seed in range(first_seed, first_seed + seeds):
-        generator, name = Generator(seed), f"random-{seed}"
+        generator, name = Generator(seed, engine != "weaviate"), f"random-{seed}"
         params = m.VectorParams(size=DIMENSION, distance=generator.distance)
         for client in clients:
-            client.create_collection(name, {generator.name: params} if generator.name else params)
+            client.create_collection(name, {generator.name: params} if generator.name else params, sparse_vectors_config=generator.sparse)
         for step in range(steps + 1):
             everything = ("scroll", {"limit": 999_999_999, "with_vectors": True})
             method, arguments = everything if step == steps else generator.operation(clients[1], name)
@@ -186,4 +238,4 @@ def main(first_seed, seeds, steps):
     print(f"{counts.total()} operations had equal results: {dict(counts)}")
 
 
-main(*map(int, sys.argv[1:]))
+main(*map(int, sys.argv[1:4]), sys.argv[4])
