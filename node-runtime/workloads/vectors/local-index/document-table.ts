@@ -163,11 +163,10 @@ export class DocumentTable {
   purge(): boolean {
     const database = this.#database;
     const keys = database.column<number>("SELECT key FROM documents WHERE collection = ? LIMIT 200", this.number);
-    for (const key of keys) this.sparse.remove(key);
     for (const table of ["documents", "terms", "vectors"]) {
       database.run(`DELETE FROM ${table} WHERE key IN (SELECT value FROM json_each(?))`, JSON.stringify(keys));
     }
-    if (keys.length > 0) return true;
+    if (keys.length > 0 || this.sparse.purge()) return true;
     database.exec(`DROP TABLE IF EXISTS ${this.#keywords}`);
     database.run("DELETE FROM collections WHERE number = ?", this.number);
     return false;

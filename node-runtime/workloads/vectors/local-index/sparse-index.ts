@@ -15,23 +15,28 @@ export class SparseIndex {
   changes = 0;
   readonly #database: IndexDatabase;
   readonly #collection: number;
-  /** The number of vectors, by name. */
-  #counts = new Map<string, number>();
+  #cachedCounts: Map<string, number> | undefined;
 
   constructor(database: IndexDatabase, collection: number) {
     this.#database = database;
     this.#collection = collection;
   }
 
-  reload(): void {
+  /** The number of vectors, by name. */
+  get #counts(): Map<string, number> {
     const sql = "SELECT name, count(*) FROM sparse_vectors WHERE collection = ? GROUP BY name";
-    this.#counts = new Map(this.#database.all<[string, number]>(sql, this.#collection));
+    return (this.#cachedCounts ??= new Map(this.#database.all<[string, number]>(sql, this.#collection)));
+  }
+
+  reload(): void {
+    this.#cachedCounts = undefined;
     this.changes += 1;
   }
 
   add(key: number, vectors: StoredDocument["sparse"] = {}): void {
     for (const [given, encoded] of Object.entries(vectors)) {
       const name = JSON.stringify(given);
+      this.#count(name, 1);
       this.#database.run("INSERT INTO sparse_vectors VALUES (?, ?, ?, ?)", key, name, this.#collection, encoded);
       const { indices, values } = decodeSparse(encoded);
       for (const [at, index] of indices.entries())
@@ -43,7 +48,6 @@ export class SparseIndex {
           key,
           values[at] ?? 0,
         );
-      this.#count(name, 1);
     }
   }
 
@@ -55,6 +59,20 @@ export class SparseIndex {
         this.#database.run(`DELETE FROM postings WHERE ${posting} AND key = ?`, this.#collection, name, index, key);
       this.#count(name, -1);
     }
+  }
+
+  /**
+   * Deletes some rows of a deleted collection.
+   * @returns whether there were any
+   */
+  purge(): boolean {
+    const tables = { sparse_vectors: "rowid", postings: "collection, name, dimension, key" };
+    return Object.entries(tables).some(([table, key]) => {
+      const some = `SELECT ${key} FROM ${table} WHERE collection = ? LIMIT ${postingsPerStep}`;
+      return (
+        this.#database.all(`DELETE FROM ${table} WHERE (${key}) IN (${some}) RETURNING 1`, this.#collection).length > 0
+      );
+    });
   }
 
   read(key: number): StoredDocument["sparse"] {

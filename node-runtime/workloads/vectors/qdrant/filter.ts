@@ -49,7 +49,13 @@ const not = (filter: Filter): Filter => ({ operator: "not", filter });
 export function parseFilter(value: unknown): Filter | null {
   const parsed = value === undefined || value === null ? null : parseClauses(value, "filter", 0);
   const filter = parsed && mapConditions(parsed, includeContent);
-  if (listConditions(filter).length <= limits.conditions && countValues(filter) <= limits.values) return filter;
+  checkFilterSize(filter);
+  return filter;
+}
+
+/** @throws ApiProblem */
+export function checkFilterSize(filter: Filter | null): void {
+  if (listConditions(filter).length <= limits.conditions && countValues(filter) <= limits.values) return;
   throw invalidBody("filter", `must have at most ${limits.conditions} conditions, and ${limits.values} values and IDs`);
 }
 

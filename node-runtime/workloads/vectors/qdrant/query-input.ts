@@ -1,13 +1,14 @@
 /** Parses the bodies of `points/query`, of the older `points/search`, and of their forms with groups. */
 import { isMap } from "@quorumkit/schema/internal/kit/maps.ts";
+import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import * as z from "zod";
 import { parseFields } from "../input/fields.ts";
 import { orderStart } from "../input/search.ts";
 import { parseSparseVector } from "../input/vector.ts";
 import { invalidBody } from "../problems.ts";
 import { type Fusion, type Grouping, maxStages, type Order, type Similarity, type Stage } from "../stages/types.ts";
-import type { SparseVector } from "../types.ts";
-import { parseFilter, parseMetadataKey } from "./filter.ts";
+import type { Filter, SparseVector } from "../types.ts";
+import { checkFilterSize, parseFilter, parseMetadataKey } from "./filter.ts";
 import { parseId } from "./ids.ts";
 import * as input from "./input.ts";
 import { parseView, type PointView, viewFields } from "./points.ts";
@@ -119,17 +120,29 @@ export function parseOrder(value: unknown): Order {
   return { type: "order", field, isDescending: direction === "desc", start: start ?? undefined };
 }
 
-/** @param stages counts the stages of the request, before they are parsed */
-function parseStage(given: z.output<typeof prefetchBody>, stages: { count: number }): QueryStage {
+/**
+ * @param stages counts the stages of the request, before they are parsed
+ * @param outer the filter of the later stages
+ */
+function parseStage(
+  given: z.output<typeof prefetchBody>,
+  stages: { count: number },
+  outer: Filter | null = null,
+): QueryStage {
   if ((stages.count += 1) > maxStages)
     throw invalidBody("prefetch", `must have fewer than ${maxStages} stages in total`);
-  const prefetch = [given.prefetch ?? []].flat().map((each) => parseStage(parseFields(prefetchBody, each), stages));
+  const common = parseCommon(given);
+  const filter = allOf([outer, common.filter]);
+  checkFilterSize(filter);
+  const prefetch = [given.prefetch ?? []]
+    .flat()
+    .map((each) => parseStage(parseFields(prefetchBody, each), stages, filter));
   if (prefetch.some(({ ranking }) => ranking?.type === "nearest" && ranking.mmr !== undefined))
     throw invalidBody("prefetch", input.describeUnsupported("MMR in a prefetch"));
   const ranking = parseRanking(given);
   if (ranking?.type === "order" && typeof given.score_threshold === "number")
     throw invalidBody("score_threshold", "cannot be combined with order_by");
-  return { ...parseCommon(given), ranking, prefetch };
+  return { ...common, ranking, prefetch };
 }
 
 function parseCommon(given: z.output<typeof stageFields>): Omit<QueryStage, "ranking" | "prefetch"> {

@@ -67,10 +67,10 @@ async function collect(
   wanted?: ReadonlySet<GroupId>,
 ): Promise<string[]> {
   const known = new Set(groups.keys());
-  const byId = new Map(hits.toReversed().map((hit) => [hit.id, hit]));
+  const byId = new Map(hits.map((hit) => [hit.id, hit]));
   const ungrouped: string[] = [];
   let open = limit - groups.size;
-  for await (const { id, values } of source.readField([...new Set(hits.map((hit) => hit.id))], field)) {
+  for await (const { id, values } of source.readField([...byId.keys()], field)) {
     const own = [...new Set(values.scalars)]
       .filter(isGroupId)
       .filter((group) => wanted?.has(group) ?? !known.has(group));

@@ -12,12 +12,16 @@ import type { Order, Ranked, StageSource } from "./types.ts";
 /** Reading this many further documents is cheaper than more steps of the search. */
 const maxSurplus = 200;
 
-/** A document appears once for each of its values. Equal values are in the order of the IDs. */
+/**
+ * Equal values are in the order of the IDs.
+ * @param isDistinct whether a document appears only for its first value, instead of once for each
+ */
 export async function rankByField(
   source: StageSource,
   order: Order,
   filter: Filter | null,
   count: number,
+  isDistinct: boolean,
 ): Promise<Ranked[]> {
   const { field, isDescending } = order;
   // Multiplied by the sign, the values are ascending.
@@ -35,7 +39,8 @@ export async function rankByField(
   for await (const { id, values } of source.readField(await findFirst(listUpTo, start, count), field)) {
     const numbers = [...values.scalars.filter((value) => typeof value === "number"), ...values.dates];
     const own = [...new Set(numbers)].filter((value) => sign * value >= start);
-    hits.push(...own.map((value) => ({ id, score: 1, order_value: value })));
+    const shown = isDistinct ? own.sort((left, right) => sign * (left - right)).slice(0, 1) : own;
+    hits.push(...shown.map((value) => ({ id, score: 1, order_value: value })));
     if (hits.length > 4 * (count + maxSurplus)) keepFirst();
   }
   keepFirst();

@@ -46,7 +46,8 @@ export function meetsThreshold({ score, distance }: Ranked, { ranking, threshold
 
 export class StagedSearch implements StageSource {
   readonly #deps: StagedSearchDeps;
-  #minPrefetch = 0;
+  /** How many documents each search for groups ranks. 0 without groups. */
+  #groupDepth = 0;
 
   constructor(deps: StagedSearchDeps) {
     this.#deps = deps;
@@ -110,7 +111,8 @@ export class StagedSearch implements StageSource {
     if (ranking.type === "fusion") return fuseRankings(rankings, ranking).slice(offset, offset + limit);
     const isRescoring = prefetch.length > 0;
     if (isRescoring) filter = { operator: "ids", ids: [...new Set(rankings.flat().map(({ id }) => id))] };
-    if (ranking.type === "order") return (await rankByField(this, ranking, filter, offset + limit)).slice(offset);
+    if (ranking.type === "order")
+      return (await rankByField(this, ranking, filter, offset + limit, this.#groupDepth > 0)).slice(offset);
     const view = { ...metadataView, omitsBody: true } as const;
     return parseList(
       await this.#deps.search({ ...ranking, ...(isRescoring && { exact: true }) }, { filter, offset, limit, view }),
@@ -119,7 +121,8 @@ export class StagedSearch implements StageSource {
 
   async #prefetch(stage: Stage, filter: Filter | null): Promise<Ranked[]> {
     const { maxResults, metric } = this.#deps;
-    const limit = Math.min(Math.max(stage.limit, this.#minPrefetch), maxResults);
+    const least = this.#groupDepth > 0 ? Math.max(this.#groupDepth, groupedPrefetch) : 0;
+    const limit = Math.min(Math.max(stage.limit, least), maxResults);
     const hits = (await this.#rank({ ...stage, limit }, filter)).filter((hit) => meetsThreshold(hit, stage, metric));
     if (stage.limit > maxResults && hits.length === maxResults)
       throw tooManyResults("the limit of a prefetch", maxResults);
@@ -130,10 +133,10 @@ export class StagedSearch implements StageSource {
     const { maxResults } = this.#deps;
     const search = { ...grouping, source: this, limit: stage.limit, size: Math.min(grouping.size, maxResults) };
     const depth = Math.min(Math.max(search.limit * search.size, minGroupDepth), maxResults);
+    this.#groupDepth = depth;
     if (stage.prefetch.length === 0)
       return searchGroups({ ...search, depth, rank: (filter) => this.#rank({ ...stage, limit: depth }, filter) });
     // Further filters would change the fused scores, so there is only one ranking.
-    this.#minPrefetch = Math.max(depth, groupedPrefetch);
     return groupRanking(search, await this.#rank({ ...stage, limit: maxResults }, null));
   }
 }
