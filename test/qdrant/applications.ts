@@ -25,7 +25,12 @@ async function replayAnythingLlm(): Promise<void> {
   await send("GET", path);
   await send("PUT", `${path}/points?wait=true`, { batch: { ids, vectors, payloads } });
   assert.deepEqual(await send("POST", `${path}/points/count`, { exact: true }), { count: 300 });
-  const found = await send<Points>("POST", `${path}/points/search`, { vector: vectors[7], limit: 4, offset: 0, with_payload: true });
+  const found = await send<Points>("POST", `${path}/points/search`, {
+    vector: vectors[7],
+    limit: 4,
+    offset: 0,
+    with_payload: true,
+  });
   assert.deepEqual(found[0]?.payload, payloads[7]);
   await send("POST", `${path}/points/delete?wait=true`, { points: ids });
   assert.deepEqual(await send("POST", `${path}/points/count`, { exact: true }), { count: 0 });
@@ -34,10 +39,21 @@ async function replayAnythingLlm(): Promise<void> {
 
 async function replayDify(): Promise<void> {
   const path = "/collections/Vector_index_0b1c_Node";
-  const graph = { m: 0, payload_m: 16, ef_construct: 100, full_scan_threshold: 10_000, max_indexing_threads: 0, on_disk: false };
+  const graph = {
+    m: 0,
+    payload_m: 16,
+    ef_construct: 100,
+    full_scan_threshold: 10_000,
+    max_indexing_threads: 0,
+    on_disk: false,
+  };
   const replicas = { replication_factor: 1, write_consistency_factor: 1 };
   await send("GET", "/collections");
-  await send("PUT", `${path}?timeout=20`, { vectors: { size: 2, distance: "Cosine" }, hnsw_config: graph, ...replicas });
+  await send("PUT", `${path}?timeout=20`, {
+    vectors: { size: 2, distance: "Cosine" },
+    hnsw_config: graph,
+    ...replicas,
+  });
   await send("PUT", `${path}/index?wait=true`, { field_name: "group_id", field_schema: "keyword" });
   const schema = { type: "text", tokenizer: "multilingual", min_token_len: 2, max_token_len: 20, lowercase: true };
   await send("PUT", `${path}/index?wait=true`, { field_name: "page_content", field_schema: schema });
@@ -50,13 +66,20 @@ async function replayDify(): Promise<void> {
   const view = { with_payload: true, with_vector: true, limit: 2 };
   const findText = async (text: string): Promise<string[]> => {
     const filter = { must: [inDataset, { key: "page_content", match: { text } }] };
-    return (await send<{ points: Points }>("POST", `${path}/points/scroll`, { filter, ...view })).points.map(({ id }) => id);
+    return (await send<{ points: Points }>("POST", `${path}/points/scroll`, { filter, ...view })).points.map(
+      ({ id }) => id,
+    );
   };
   const [raft, chinese] = points.map(({ id }) => id);
   assert.deepEqual([await findText("leader"), await findText("选举")], [[raft], [chinese]]);
   const search = { vector: [1, 0], filter: { must: [inDataset] }, score_threshold: 0.8, ...view };
-  assert.deepEqual((await send<Points>("POST", `${path}/points/search`, search)).map(({ id }) => id), [raft]);
-  await send("POST", `${path}/points/delete?wait=true`, { filter: { must: [{ key: "metadata.doc_id", match: { any: [raft] } }] } });
+  assert.deepEqual(
+    (await send<Points>("POST", `${path}/points/search`, search)).map(({ id }) => id),
+    [raft],
+  );
+  await send("POST", `${path}/points/delete?wait=true`, {
+    filter: { must: [{ key: "metadata.doc_id", match: { any: [raft] } }] },
+  });
   assert.deepEqual(await findText("leader"), []);
 }
 
@@ -68,7 +91,10 @@ async function replayN8n(): Promise<void> {
     embedQuery: (text: string) => Promise.resolve(embed(text)),
   };
   const options = { collectionName: "n8n", collectionConfig: { vectors: { size: 2, distance: "Euclid" } } } as const;
-  const documents = Array.from({ length: 2_001 }, (_, at) => ({ pageContent: String(at), metadata: { batch: at % 10 } }));
+  const documents = Array.from({ length: 2_001 }, (_, at) => ({
+    pageContent: String(at),
+    metadata: { batch: at % 10 },
+  }));
   await QdrantVectorStore.fromDocuments(documents, embeddings, options);
   const store = await QdrantVectorStore.fromExistingCollection(embeddings, { collectionName: "n8n" });
   assert.equal((await store.similaritySearch("2000", 1, {}))[0]?.pageContent, "2000");
