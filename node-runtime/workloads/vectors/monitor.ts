@@ -172,6 +172,7 @@ export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">) 
     dimension,
     distance,
     embedding_model: embeddingModel,
+    sparse_vectors: collection.sparseVectors,
     created_at: createdAt,
     documents,
     vectors,

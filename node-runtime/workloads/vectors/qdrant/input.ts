@@ -7,15 +7,19 @@ import { parseVector } from "../input/vector.ts";
 import { invalidBody } from "../problems.ts";
 import type { Collection } from "../types.ts";
 
+/** 32 MiB of real vectors have fewer numbers. */
+const maxValues = 4_000_000;
+
 /** For bodies that the main thread parses. A request with 100,000 IDs is below this. */
 const requestShape = { allocations: 250_000, values: 500_000 };
 
 /**
  * Returns integers beyond 2^53 as bigints, because an ID has 64 bits.
+ * @param shape `values` applies only to a body that has such an integer
  * @throws ApiProblem
  */
 export function parseJson(body: Buffer, { allocations, values } = requestShape): unknown {
-  checkShape(body, { allocations });
+  checkShape(body, { allocations, values: maxValues });
   return parseExactBody(body, values);
 }
 

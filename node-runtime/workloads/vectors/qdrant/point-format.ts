@@ -32,7 +32,7 @@ export const pointFormat: WriteFormat = {
   parseEnvelope: (body, options) => {
     const { points, batch } = parseFields(
       upsertBody,
-      input.parseJson(body, { allocations: 1_000_000, values: 4_000_000 }),
+      input.parseJson(body, { allocations: 1_000_000, values: 3_000_000 }),
     );
     requireBatchSize("batch.ids", batch?.ids ?? [], options);
     if (batch !== undefined && points === undefined) return { documents: toRows(batch) };

@@ -136,6 +136,9 @@ async function testOrder(owner: VectorClient, tenant: VectorClient): Promise<voi
 async function testSparseStorage(owner: VectorClient): Promise<void> {
   await owner.post("documents/update", { ids: ["d001"], set: { changed: true } });
   assert.equal((await owner.import("copy", await owner.export("default"))).body["imported"], 600);
+  assert.deepEqual((await owner.send("GET", "collections/copy")).body["sparse_vectors"], {
+    words: { modifier: "idf" },
+  });
   const words = { indices: [1, 9], values: [1, 2] };
   const { body } = await owner.send("GET", "documents/d001?collection=copy&include_vector=true");
   assert.deepEqual(body["sparse_vectors"], { words });
@@ -216,6 +219,18 @@ async function testLargeRequests(owner: VectorClient): Promise<void> {
     paged.push(...(await query({ query: target, limit: 300, offset })));
   assert.equal(new Set(paged).size, paged.length);
   assert.ok(paged.length > 2_000, `${paged.length} points`);
+
+  await send("PUT", "/points", {
+    points: range(300).map((id) => ({ id, vector: target, payload: { number: id, equal: true } })),
+  });
+  const equal = { must: [{ key: "equal", match: { value: true } }] };
+  const tied: number[] = [];
+  for (let offset = 0; offset < 300; offset += 10)
+    tied.push(...(await query({ query: target, filter: equal, offset })));
+  assert.deepEqual(
+    tied.sort((left, right) => left - right),
+    range(300),
+  );
 
   const filter = { must: [{ key: "number", match: { any: range(5_000).map((at) => 2 * at) } }] };
   assert.deepEqual(await send("POST", "/points/count", { filter }), { count: 1_050 });
