@@ -735,10 +735,12 @@ export interface SecurityApiKeysItemArgs {
   keyValuePrefixes?: Input<Input<string>[]>;
   /** Artifact repositories that the API key may use. A trailing `*` matches any suffix. If empty, all repositories are allowed. Impact: if narrowed, locks out clients that use other repositories; if widened, weakens authorization. Default: []. Apply mode: hot. */
   repositories?: Input<Input<string>[]>;
-  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Impact: if narrowed, locks out clients that use other collections; if widened, weakens authorization; if set while the key has neither `collections` nor `filter`, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor `filter`, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
+  /** Collections and aliases that the API key may use (system grape). A trailing `*` matches any suffix. If unset, all are allowed. If set, the key cannot use the status and admin routes, and needs key_value_prefixes for the key-value store. Impact: if narrowed, locks out clients that use other collections; if widened, weakens authorization; if set while the key has neither `collections` nor a filter, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor a filter, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
   collections?: Input<Input<string>[]>;
-  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Impact: if set or changed, locks out clients that use other documents; if changed or removed, weakens the isolation of documents; if set while the key has neither `collections` nor `filter`, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor `filter`, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
+  /** A metadata filter that every document must match which the API key reads or writes (system grape). If set, the key cannot change collections or aliases, and the other routes are closed to it as with collections. Impact: if set or changed, locks out clients that use other documents; if changed or removed, weakens the isolation of documents; if set while the key has neither `collections` nor a filter, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor a filter, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
   filter?: Input<Record<string, unknown>>;
+  /** A metadata filter for the documents that the API key writes and deletes (system grape), so that it can read more than it can change. If unset, filter applies. It closes the same routes as filter. Impact: if set or changed, locks out clients that change other documents; if changed or removed, weakens the isolation of documents; if set while the key has neither `collections` nor a filter, locks out its clients from the status and admin routes, and from the key-value store except for key_value_prefixes; if removed, so that the key has neither `collections` nor a filter, weakens the protection of the status, admin and key-value routes. Apply mode: hot. */
+  writeFilter?: Input<Record<string, unknown>>;
   /** Networks from which the API key may be used. If empty, all networks are allowed. Impact: if narrowed, locks out clients in other networks; if widened, weakens network isolation. Default: []. Apply mode: hot. */
   ipAllowlist?: Input<Input<string>[]>;
   /** Time at which the API key expires. A date without a time means the start of that day in UTC. If unset, the key never expires. Impact: if set or moved to an earlier time, locks out its clients from that time on; if removed, weakens authentication, because the key never expires. Apply mode: hot. */
@@ -1496,7 +1498,7 @@ export interface VectorsCacheArgs {
 
 /** Limits for ingesting documents. */
 export interface VectorsWritesArgs {
-  /** Maximum number of documents in one request. Impact: if lowered, locks out clients that send larger batches. Default: 2000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
+  /** Maximum number of documents in one request of the native API. An upsert of the Qdrant API can have 100,000. Impact: if lowered, locks out clients that send larger batches. Default: 2000. Range: 1 to 100000. Unit: documents. Apply mode: hot. */
   maxBatchSize?: Input<number>;
   /** Maximum body size of a request that writes documents. It replaces `api.body_limit` and `load_balancer.max_body_size` for these requests. Impact: if lowered, locks out clients that send larger requests. Default: "100Mi". Range: 1Mi to 256Mi. Apply mode: rolling. */
   maxBody?: Input<string>;
@@ -1522,8 +1524,8 @@ export interface VectorsShardsArgs {
 export interface VectorsIndexArgs {
   /** The kind of index. `hnsw` searches a graph in memory, and is fast and approximate. `flat` reads every vector from disk, and is exact. Default: "hnsw". Apply mode: hot. */
   type?: Input<"hnsw" | "flat">;
-  /** Shrinks the vectors in memory. `binary` keeps one bit per dimension and rescores the results with the full vectors; it suits 1,000 dimensions or more. `product` acts like `none`. Default: "none". Apply mode: hot. */
-  quantization?: Input<"none" | "binary" | "product">;
+  /** Shrinks the vectors in memory. `bfloat16` halves them with nearly the same recall, but not on Weaviate. `binary` keeps one bit per dimension, and suits 1,000 dimensions or more. Both rescore the results with the full vectors. `product` acts like `none`. Default: "none". Apply mode: hot. */
+  quantization?: Input<"none" | "bfloat16" | "binary" | "product">;
   /** @deprecated Retired, and has no effect: usearch has no product quantization, and Weaviate blocks writes while it trains one. Replacement: vectors.index.quantization: binary. */
   pqSegments?: Input<number>;
   /** Deleted and replaced vectors after which a collection's graph is rebuilt in the background. Weaviate cleans up continuously instead. Default: 100000. Range: 1000 to 1000000000. Unit: vectors. Apply mode: hot. */
@@ -1549,7 +1551,7 @@ export interface VectorsSearchArgs {
   threads?: Input<number>;
   /** Timeout of a search. `api.request_timeout` applies too. Impact: if lowered, locks out clients whose requests take longer. Default: "10s". Range: 10ms to 10m. Apply mode: hot. */
   timeout?: Input<string>;
-  /** Maximum of `offset` plus `top_k` in a search. Impact: if lowered, locks out clients that request more results. Default: 1000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
+  /** Maximum of `offset` plus `top_k` in a search. Impact: if lowered, locks out clients that request more results. Default: 10000. Range: 1 to 10000. Unit: documents. Apply mode: hot. */
   maxResults?: Input<number>;
 }
 

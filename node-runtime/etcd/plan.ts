@@ -1,6 +1,15 @@
 /** Derives the settings of a managed etcd from the node's config. Pure. */
 import { join } from "node:path";
-import { defaultEnginePorts, isLoopback, type NodeConfig, parseDuration, quotaOf, writeYaml } from "@quorumkit/schema";
+import {
+  defaultEnginePorts,
+  isLoopback,
+  type NodeConfig,
+  parseDuration,
+  parseSize,
+  quotaOf,
+  writeYaml,
+} from "@quorumkit/schema";
+import { maxHashedBytes } from "./database-file.ts";
 import { EtcdError } from "./errors.ts";
 
 /** An entry of etcd's `initial-cluster`. */
@@ -56,6 +65,8 @@ export interface EtcdPlan {
   quota: number;
   /** Number of log entries between snapshots. */
   snapshotCount: number;
+  /** Number of log entries that stay in memory for slow followers. */
+  catchUpEntries: number;
   /** Number of revisions that compaction retains. */
   keptRevisions: number;
   /** Path of the etcd binary, if configured. */
@@ -110,6 +121,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
     election: Math.max(Math.round(parseDuration(consensus.electionTimeout)), 5 * heartbeat),
     quota: quotaOf(config),
     snapshotCount: consensus.snapshotThreshold,
+    catchUpEntries: countCatchUpEntries(config),
     keptRevisions: consensus.maxLogSize,
     binary: consensus.binary,
     logRaftEvents: config.monitoring.logRaftEvents,
@@ -206,11 +218,13 @@ export interface EtcdHostInfo {
   listenAddress?: string;
   /** The host name shared by all nodes' certificates, if any. */
   commonHost?: string | undefined;
+  /** Whether the database is too large to hash at startup, which blocks the other members too. */
+  isLarge?: boolean;
 }
 
 /** Renders the config file. It contains key paths, never keys. */
 export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): string {
-  const { listenAddress = plan.listenHost, commonHost } = hostInfo;
+  const { listenAddress = plan.listenHost, commonHost, isLarge = false } = hostInfo;
   const { tls, start } = plan;
   const scheme = tls === undefined ? "http" : "https";
   const members = start.initialCluster.length > 0 ? start.initialCluster : [plan];
@@ -241,7 +255,7 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
     "pre-vote": true,
     "strict-reconfig-check": true,
     "snapshot-count": plan.snapshotCount,
-    "snapshot-catchup-entries": catchUpEntries(plan),
+    "snapshot-catchup-entries": plan.catchUpEntries,
     "auto-compaction-mode": "revision",
     "auto-compaction-retention": String(plan.keptRevisions),
     "quota-backend-bytes": plan.quota,
@@ -249,8 +263,9 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
     "bootstrap-defrag-threshold-megabytes": Math.max(1, Math.floor((plan.quota * defragThresholdRatio) / 1024 ** 2)),
     "max-txn-ops": maximumTransactionOperations,
     "max-request-bytes": maximumRequestBytes,
-    "feature-gates": "InitialCorruptCheck=true,CompactHashCheck=true",
-    "corrupt-check-time": nanoseconds(corruptCheckMilliseconds),
+    "feature-gates": `InitialCorruptCheck=${!isLarge},CompactHashCheck=true`,
+    // The database can grow too large while etcd runs. Until it has, the node's own integrity check compares the members.
+    "corrupt-check-time": plan.quota > maxHashedBytes ? 0 : nanoseconds(corruptCheckMilliseconds),
     "compact-hash-check-time": nanoseconds(compactHashCheckMilliseconds),
     "watch-progress-notify-interval": nanoseconds(watchProgressMilliseconds),
     "enable-grpc-gateway": false,
@@ -263,11 +278,12 @@ export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): str
 
 /**
  * Returns the number of log entries kept for slow followers; a follower that is further behind gets a snapshot. Every member
- * holds them in memory and each can be as large as a request, so they are limited by the quota.
+ * holds them in memory and each can be as large as a request, so they are limited by the quota and the memory limit.
  */
-function catchUpEntries({ keptRevisions, quota }: EtcdPlan): number {
-  const fitting = Math.max(minCatchUpEntries, Math.floor(quota / maximumRequestBytes));
-  return Math.min(keptRevisions, maxCatchUpEntries, fitting);
+function countCatchUpEntries(config: NodeConfig): number {
+  const bytes = Math.min(quotaOf(config), parseSize(config.resources.limits.memory) / 4);
+  const fitting = Math.max(minCatchUpEntries, Math.floor(bytes / maximumRequestBytes));
+  return Math.min(config.consensus.maxLogSize, maxCatchUpEntries, fitting);
 }
 
 /** @param host a caller's certificate must be valid for this name, because the CA may also issue certificates to others */

@@ -24,6 +24,8 @@ export interface Reservation extends Disposable {
 /** Both must be exceeded. The remainder lets the store compact, and lets deletes reach the index. */
 const diskWatermark = { usedShare: 0.88, freeBytes: 10 * 1024 ** 3 };
 
+export const storeAdvice = "raise consensus.quota, delete documents, or see docs/runbooks/VectorCapacity.md";
+
 export class Capacity {
   readonly #engine: VectorEngine;
   readonly #settings: () => VectorSettings;
@@ -41,7 +43,7 @@ export class Capacity {
     const disk = await this.#checkDisk(bytes);
     if (disk !== undefined) throw this.reject(disk);
     const shape = this.#engine.getShape ? this.#engine.getShape(collection.uid) : this.#settings().index.shape;
-    const perVector = shape === null ? 0 : estimateVectorMemory(collection.dimension, shape.m, shape.binary);
+    const perVector = shape === null ? 0 : estimateVectorMemory(collection.dimension, shape);
     const needed = { documents: ids.length, memoryBytes: vectors * perVector, storedBytes: bytes };
     const perDocument = bytes / ids.length;
     if (this.#checkTotals(needed).length > 0) {
@@ -86,6 +88,11 @@ export class Capacity {
     return [...this.#checkTotals(next), ...(disk === undefined ? [] : [disk])];
   }
 
+  /** The share of their limit that the documents use in etcd. It is 0 on SQLite. */
+  get storeUsage(): number {
+    return this.#engine.totals.storedBytes / this.#settings().maxStoredBytes;
+  }
+
   reject({ reason, detail }: Shortage): ApiProblem {
     this.#metrics.rejected.inc({ reason });
     return vectorProblem("insufficient-storage", detail, { members: { reason } });
@@ -107,12 +114,12 @@ export class Capacity {
     if (needed.memoryBytes > 0 && memoryBytes + needed.memoryBytes > index.memoryBudget) {
       const figures = `the index uses ${formatSize(memoryBytes)} of its ${formatSize(index.memoryBudget)} of memory, and this write needs ${formatSize(needed.memoryBytes)} more`;
       const advice =
-        "raise resources.limits.memory, delete documents, or set vectors.index.quantization to binary and wait for the rebuild";
+        "raise resources.limits.memory, delete documents, or set vectors.index.quantization to bfloat16 or binary and wait for the rebuild";
       shortages.push({ reason: "memory", detail: `${figures}; ${advice}` });
     }
     if (needed.storedBytes > 0 && storedBytes + needed.storedBytes > maxStoredBytes) {
       const figures = `the documents use ${formatSize(storedBytes)} of etcd, and this write would exceed half of etcd's quota (${formatSize(maxStoredBytes)})`;
-      shortages.push({ reason: "store", detail: `${figures}; raise consensus.quota, or delete documents` });
+      shortages.push({ reason: "store", detail: `${figures}; ${storeAdvice}` });
     }
     return shortages;
   }

@@ -1,10 +1,11 @@
 /** Reports the workload's state as gauges, health checks and activity. It polls the index, so that none of them waits for it. */
 import { workloadMetrics } from "@quorumkit/schema";
+import { storeWarningShare } from "@quorumkit/schema/internal/workloads/vectors/memory.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import { Loop } from "../../common/loop.ts";
-import type { ShardLayout, WorkloadContext } from "../workload.ts";
+import type { Limitation, ShardLayout, WorkloadContext } from "../workload.ts";
 import type { VectorContext } from "./context.ts";
-import type { Shortage } from "./capacity.ts";
+import { type Shortage, storeAdvice } from "./capacity.ts";
 import type { CollectionStats } from "./local-index/protocol.ts";
 
 const pollMilliseconds = 1_000;
@@ -19,6 +20,7 @@ export class Monitor {
   readonly #deps: VectorContext;
   #collections: readonly CollectionStats[] = [];
   #diskBytes = 0;
+  #storeUsage = 0;
   #shortages: readonly Shortage[] = [];
   #loop: Loop | undefined;
 
@@ -52,16 +54,25 @@ export class Monitor {
         this.#deps.log.info({ collection: event.collection }, "rebuilt the graph of a collection");
       }
     }
-    // The index does not update its copy of a definition when an import ends.
+    // The index does not update its copy of a definition after a rename or an import.
+    const byUid = new Map(Array.from(engine.collections.values(), ({ collection }) => [collection.uid, collection]));
     const current = collections.flatMap((stats) => {
-      const collection = engine.collections.get(stats.collection.name)?.collection;
-      return collection?.uid === stats.collection.uid ? [{ ...stats, collection }] : [];
+      const collection = byUid.get(stats.collection.uid);
+      return collection === undefined ? [] : [{ ...stats, collection }];
     });
     const sorted = current.toSorted((left, right) => (left.collection.name < right.collection.name ? -1 : 1));
     this.#collections = sorted;
     this.#diskBytes = diskBytes;
+    this.#noteStoreUsage(capacity.storeUsage);
     this.#shortages = await capacity.listShortages().catch(() => this.#shortages);
     return sorted;
+  }
+
+  #noteStoreUsage(usage: number): void {
+    if (usage > storeWarningShare && this.#storeUsage <= storeWarningShare) {
+      this.#deps.log.warn(`the documents use ${Math.floor(100 * usage)}% of their space in etcd; ${storeAdvice}`);
+    }
+    this.#storeUsage = usage;
   }
 
   health(): HealthCheck[] {
@@ -78,11 +89,19 @@ export class Monitor {
     ];
   }
 
+  /** The engine's failure may name a path, which only the detailed health shows. */
+  limitation(): Limitation | undefined {
+    const { engine } = this.#deps;
+    if (engine.failure === null) return engine.limitation?.();
+    return { reason: "the search index is unavailable or does not follow the store", isOutage: true };
+  }
+
   activity(): Record<string, unknown> {
     const { maxDocuments, index, embedding } = this.#deps.settings();
     const largest = this.#collections.toSorted((left, right) => right.documents - left.documents);
     return {
       engine: this.#deps.engine.name,
+      engine_version: this.#deps.engine.version ?? null,
       documents: this.#sum("documents"),
       vectors: this.#sum("vectors"),
       max_documents: maxDocuments,
@@ -116,7 +135,8 @@ export class Monitor {
     const definitions = workloadMetrics.vectors;
     for (const [definition, read] of [
       [definitions.documentLimit, () => settings().maxDocuments],
-      [definitions.indexUp, () => Number(engine.failure === null)],
+      [definitions.storeUsage, () => this.#storeUsage],
+      [definitions.indexUp, () => Number(this.limitation()?.isOutage !== true)],
       [definitions.replicasDegraded, () => Number(engine.checkReplicas?.().status === "degraded")],
       [definitions.indexMemory, () => this.#sum("memoryBytes")],
       [definitions.indexMemoryLimit, () => Math.floor(settings().index.memoryBudget)],
@@ -152,6 +172,7 @@ export function describeCollection(stats: Omit<CollectionStats, "memoryBytes">) 
     dimension,
     distance,
     embedding_model: embeddingModel,
+    sparse_vectors: collection.sparseVectors,
     created_at: createdAt,
     documents,
     vectors,

@@ -19,8 +19,9 @@ export function collectionNotFound(name: string): ApiProblem {
   return vectorProblem("collection-not-found", detail);
 }
 
-export function collectionExists(name: string): ApiProblem {
-  return vectorProblem("collection-exists", `a collection or alias named ${JSON.stringify(name)} already exists`);
+export function collectionExists(name: string, fix?: string): ApiProblem {
+  const detail = `a collection or alias named ${JSON.stringify(name)} already exists`;
+  return vectorProblem("collection-exists", fix === undefined ? detail : `${detail}; ${fix}`);
 }
 
 export function collectionDeleted(name: string): ApiProblem {
@@ -39,6 +40,10 @@ export function reviseProblem(problem: ApiProblem, detail: string, members: obje
 /** @param field a dotted path in the request body */
 export function invalidBody(field: string, message: string): ApiProblem {
   return invalidFields([{ in: "body", field, message }]);
+}
+
+export function tooManyResults(subject: string, maxResults: number): ApiProblem {
+  return invalidBody("", `${subject} is more than vectors.search.max_results (${maxResults})`);
 }
 
 export function searchTimedOut(): ApiProblem {

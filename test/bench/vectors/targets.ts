@@ -19,7 +19,7 @@ import { temporaryFolder, toCleanupScope } from "../../support/temporary.ts";
 import { until } from "../../support/until.ts";
 import { GrapeCluster } from "../../vectors/grape-cluster.ts";
 import { percentile, readRssMegabytes } from "../measure.ts";
-import { startProgram } from "../processes.ts";
+import { cpuSeconds, startProgram } from "../processes.ts";
 import { providePython } from "../../support/toolchain.ts";
 import { batchSize, type Dataset, getVectors, requirements } from "./datasets.ts";
 import { measureSearches, post, runLoad, type Search, type SearchReport } from "./load.ts";
@@ -54,6 +54,12 @@ export function toBatch(dataset: Dataset, first: number): string {
   return JSON.stringify({ documents });
 }
 
+/** Encodes in advance, because usearch's ingestion has no client whose time could count. */
+function encodeBatches({ count }: Dataset, encode: (first: number) => string): (first: number) => Buffer {
+  const bodies = Array.from({ length: count / batchSize }, (_, at) => Buffer.from(encode(at * batchSize)));
+  return (first) => bodies[first / batchSize] as Buffer;
+}
+
 /** @returns the vectors per second */
 export async function ingest({ count }: Dataset, write: (first: number) => Promise<unknown>): Promise<number> {
   const began = performance.now();
@@ -71,22 +77,25 @@ function toNodeSearches({ queries }: Trial, urls: readonly string[], consistency
   });
 }
 
-export async function measureNode(trial: Trial, quantization: "none" | "binary"): Promise<Reports> {
+export async function measureNode(trial: Trial, quantization: "none" | "bfloat16" | "binary"): Promise<Reports> {
   const { dataset, program } = trial;
   const config = { system: "grape", vectors: toOptions(trial, quantization) };
   const setup = { ...(await createNodeSetup(config)), command: program };
   let node = await spawnNode(setup);
   try {
-    const write = (body: string): Promise<string> => post(`${setup.url}/api/v1/documents/batch`, body);
+    const write = (body: string | Buffer): Promise<string> => post(`${setup.url}/api/v1/documents/batch`, body);
     const healthLatencies: number[] = [];
+    const bodies = encodeBatches(dataset, (first) => toBatch(dataset, first));
+    const startCpu = await cpuSeconds(node.process.pid ?? 0);
     const perSecond = await ingest(dataset, async (first) => {
-      const written = write(toBatch(dataset, first));
+      const written = write(bodies(first));
       while ((await Promise.race([written, delay(20)])) === undefined) {
         const start = performance.now();
         await (await fetch(`${setup.url}/health`)).text();
         healthLatencies.push(performance.now() - start);
       }
     });
+    const perCpuSecond = dataset.count / ((await cpuSeconds(node.process.pid ?? 0)) - startCpu);
     // The node saves its graph and ends its parser thread when it is idle.
     await delay(13_000);
     const searches = toNodeSearches(trial, [setup.url]);
@@ -99,10 +108,11 @@ export async function measureNode(trial: Trial, quantization: "none" | "binary")
     await node.ended;
     node = await spawnNode(setup);
     return {
-      [quantization === "none" ? "one node" : "one node, binary"]: {
+      [quantization === "none" ? "one node" : `one node, ${quantization}`]: {
         ...report,
         p95_ms_during_ingest: percentile(duringIngest, 0.95),
         ingested_per_second: perSecond,
+        ingested_per_cpu_second: perCpuSecond,
         max_health_ms_during_ingest: percentile(healthLatencies, 1),
         resident_mib: resident,
         index_mib: activity.index_memory_bytes / 2 ** 20,
@@ -132,11 +142,12 @@ export async function measureChroma(trial: Trial): Promise<Reports> {
     const { id } = JSON.parse(await until("Chroma responds", 180_000, () => post(collections, definition))) as {
       id: string;
     };
-    const perSecond = await ingest(dataset, (first) => {
+    const bodies = encodeBatches(dataset, (first) => {
       const embeddings = getVectors(dataset, first, batchSize).map((vector) => [...vector]);
       const ids = embeddings.map((_, at) => `${first + at}`);
-      return post(`${collections}/${id}/add`, JSON.stringify({ ids, embeddings }));
+      return JSON.stringify({ ids, embeddings });
     });
+    const perSecond = await ingest(dataset, (first) => post(`${collections}/${id}/add`, bodies(first)));
     const searches = queries.map((query): Search => {
       const include = ["distances", "documents", "metadatas"];
       const body = JSON.stringify({ query_embeddings: [[...query]], n_results: 10, include });
@@ -175,13 +186,12 @@ async function ingestDirectly(client: WeaviateClient, { dataset, ef }: Trial): P
   });
 }
 
-/** Measures three members, and then their Weaviate instances directly over gRPC. Each instance has all vectors. */
-export async function measureCluster(trial: Trial): Promise<Reports> {
-  const { dataset, queries, program } = trial;
+/** Starts three members, and writes the dataset. */
+async function loadCluster(trial: Trial, resources: AsyncDisposableStack, weaviate: object) {
+  const { dataset, program } = trial;
   Object.assign(process.env, await ensureNeeds(["etcd", "weaviate"]));
-  await using resources = new AsyncDisposableStack();
-  const scope = toCleanupScope(resources);
-  const cluster = await GrapeCluster.create(scope, 3, { vectors: toOptions(trial) });
+  const vectors = { ...toOptions(trial), weaviate };
+  const cluster = await GrapeCluster.create(toCleanupScope(resources), 3, { vectors });
   const { running } = cluster;
   const ids = running.others();
   for (const id of ids) running.setup(id).command = program;
@@ -190,9 +200,40 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
   const perSecond = await ingest(dataset, (first) =>
     post(`${urls[0]}/api/v1/documents/batch`, toBatch(dataset, first)),
   );
+  return { cluster, ids, urls, perSecond, pids: ids.map((id) => running.process(id).pid ?? 0) };
+}
+
+/** Measures three members without Weaviate. */
+export async function measureReplicas(trial: Trial): Promise<Reports> {
+  await using resources = new AsyncDisposableStack();
+  const { urls, pids, perSecond } = await loadCluster(trial, resources, { enabled: false });
+  // The members save their graphs when they are idle.
+  await delay(13_000);
+  const report = await measureSearches(toNodeSearches(trial, urls), pids, trial);
+  return { "three replicas": { ...report, ingested_per_second: perSecond } };
+}
+
+/** Kills all members, and returns the seconds from their readiness to the first search that succeeds. */
+async function measureRecovery(cluster: GrapeCluster, [search]: readonly Search[]): Promise<number> {
+  const ids = cluster.running.others();
+  await Promise.all(ids.map((id) => cluster.running.kill(id)));
+  await cluster.launch(...ids);
+  const readyAt = performance.now();
+  await until("a search succeeds", 3_600_000, async () => search?.());
+  return (performance.now() - readyAt) / 1000;
+}
+
+/**
+ * Measures three members, and then their Weaviate instances directly over gRPC. Each instance has all vectors.
+ * @param comparesIngestion whether to write the dataset a second time, directly to Weaviate
+ */
+export async function measureCluster(trial: Trial, comparesIngestion = true): Promise<Reports> {
+  const { queries } = trial;
+  await using resources = new AsyncDisposableStack();
+  const options = { enabled: true, offload_after: "1s" };
+  const { cluster, ids, urls, pids, perSecond } = await loadCluster(trial, resources, options);
   // Weaviate flushes its memtables after a minute, and the offloading ends before that.
   await delay(75_000);
-  const pids = ids.map((id) => running.process(id).pid ?? 0);
   const clients = await Promise.all(ids.map((id) => cluster.connectWeaviate(id)));
   for (const client of clients) {
     resources.defer(() => {
@@ -215,15 +256,15 @@ export async function measureCluster(trial: Trial): Promise<Reports> {
       return () => response?.results.map((result) => readVersion(result).id) ?? [];
     };
   });
+  const searches = toNodeSearches(trial, urls);
+  const quorum = await measureSearches(searches, pids, trial);
+  const one = await measureSearches(toNodeSearches(trial, urls, "one"), pids, trial);
+  const alone = await measureSearches(direct, await Promise.all(ids.map((id) => cluster.weaviatePid(id))), trial);
+  const directPerSecond = comparesIngestion ? await ingestDirectly(clients[0] as WeaviateClient, trial) : null;
+  const recoverySeconds = await measureRecovery(cluster, searches);
   return {
-    "three members": {
-      ...(await measureSearches(toNodeSearches(trial, urls), pids, trial)),
-      ingested_per_second: perSecond,
-    },
-    "three members, consistency one": { ...(await measureSearches(toNodeSearches(trial, urls, "one"), pids, trial)) },
-    Weaviate: {
-      ...(await measureSearches(direct, await Promise.all(ids.map((id) => cluster.weaviatePid(id))), trial)),
-      ingested_per_second: await ingestDirectly(clients[0] as WeaviateClient, trial),
-    },
+    "three members": { ...quorum, ingested_per_second: perSecond, crash_to_search_seconds: recoverySeconds },
+    "three members, consistency one": { ...one },
+    Weaviate: { ...alone, ingested_per_second: directPerSecond },
   };
 }

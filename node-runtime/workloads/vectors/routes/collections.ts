@@ -1,9 +1,9 @@
-/** Routes that create, list, read and delete collections. */
+/** Routes that create, list, read, rename and delete collections. */
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import * as z from "zod";
 import { problemResponses } from "../../../http/problem.ts";
-import { collectionName, consistencyField } from "../input/fields.ts";
+import { collectionName, consistencyField, sparseVectorsField } from "../input/fields.ts";
 import { maxDimension } from "../input/vector.ts";
 import { describeCollection } from "../monitor.ts";
 import { tags, type VectorRouteDeps } from "./common.ts";
@@ -21,6 +21,12 @@ const createBody = z.strictObject({
     .optional(),
   distance: distance.describe("Default: vectors.distance").optional(),
   embed: z.boolean().describe("Whether the node embeds text. Default: true if vectors.embedding is set").optional(),
+  sparse_vectors: sparseVectorsField.optional(),
+});
+
+const renameBody = z.strictObject({
+  to: collectionName,
+  rename_existing_to: collectionName.describe("If a collection is called `to`, it gets this name").optional(),
 });
 
 export const collectionResponse = z.object({
@@ -28,6 +34,7 @@ export const collectionResponse = z.object({
   dimension: z.int(),
   distance,
   embedding_model: z.string().nullable(),
+  sparse_vectors: sparseVectorsField.optional(),
   created_at: z.iso.datetime(),
   documents: z.int().describe("For an API key with a filter, only those that match it"),
   vectors: z.int().nullable().describe("Documents that have a vector. Null for an API key with a filter"),
@@ -53,7 +60,7 @@ export function collectionRoutes(parent: FastifyInstance, { collections, reader 
       },
     },
     async ({ body, holderLimits }, reply) => {
-      const collection = await collections.create(holderLimits, body);
+      const collection = await collections.create(holderLimits, { ...body, sparseVectors: body.sparse_vectors });
       void reply.code(201).header("location", `${base}/${body.name}`);
       return describeCollection({
         collection,
@@ -89,6 +96,24 @@ export function collectionRoutes(parent: FastifyInstance, { collections, reader 
       },
     },
     ({ params: { name }, query, holderLimits }) => reader.getCollection(holderLimits, name, query.consistency),
+  );
+  app.post(
+    `${base}/:name/rename`,
+    {
+      config: { destructive: true },
+      schema: {
+        tags,
+        summary: "Rename a collection, or swap it for another one atomically",
+        description: "Nothing is deleted. Requests that are running finish in the collection where they started.",
+        params,
+        body: renameBody,
+        response: { 200: z.object({ name: z.string() }), ...problemResponses(400, 404, 409, 503) },
+      },
+    },
+    async ({ params: { name }, body, holderLimits }) => {
+      await collections.rename(holderLimits, name, body.to, body.rename_existing_to);
+      return { name: body.to };
+    },
   );
   app.delete(
     `${base}/:name`,

@@ -4,6 +4,7 @@ import { errorCodes, type FastifyReply, type FastifyRequest } from "fastify";
 import { invalidBody } from "../problems.ts";
 import type { ParsedItems, ParsedWrite, ParseOptions, WriteKind } from "../input/documents.ts";
 import { smallBodyBytes } from "../input/fields.ts";
+import { maxIds } from "../qdrant/ids.ts";
 import { getRawBody, type VectorRouteDeps } from "./common.ts";
 
 export class WriteBodies {
@@ -37,7 +38,8 @@ export class WriteBodies {
         read(),
         this.#getOptions(this.#batchKind, request),
       );
-      this.#streamed.set(request, items);
+      // An upsert in columns has no list, so its documents are in the rest.
+      if (items.count > 0) this.#streamed.set(request, items);
       return Object.assign(Readable.from([envelope]), { receivedEncodedLength: received });
     } catch (error) {
       // Many clients read the response only after they have sent the whole body.
@@ -60,6 +62,6 @@ export class WriteBodies {
     // In the hook, the query has not been validated yet.
     const partial =
       kind === "batch" && String((query as { partial?: string | boolean }).partial).toLowerCase() === "true";
-    return { kind, maxBatchSize: writes.maxBatchSize, compression, partial };
+    return { kind, maxBatchSize: kind === "points" ? maxIds : writes.maxBatchSize, compression, partial };
   }
 }
