@@ -30,6 +30,7 @@ export function inferenceSettings(config: Config) {
     latency: { ...latency, halfLife: parseDuration(latency.halfLife) },
     requestTimeout: parseDuration(inference.requestTimeout),
     firstTokenTimeout: parseDuration(inference.firstTokenTimeout),
+    streamHeartbeat: parseDuration(inference.streamHeartbeat),
     keepAlive: parseDuration(inference.keepAlive),
     preload: inference.preload.map(modelKey),
     queue: { ...queue, timeout: parseDuration(queue.timeout) },

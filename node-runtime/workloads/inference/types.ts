@@ -14,7 +14,7 @@ export interface InferenceContext extends WorkloadContext {
 export type BackendId = string;
 
 interface ExtraFields {
-  /** The fields of Ollama's list entry that the gateway only passes on, such as `capabilities` or `context_length`. */
+  /** The fields of a list entry that the gateway only passes on, such as `capabilities` or `max_model_len`. */
   extra?: Readonly<Record<string, unknown>>;
 }
 
@@ -86,6 +86,10 @@ export interface AnnouncedBackend {
   superseded?: readonly (ModelCopy & { deleted: boolean })[] | undefined;
   /** Undefined if it may hold any model. See `mayHold` in model-filter.ts. */
   filter?: ModelGlobs | undefined;
+  /** False if the gateway must not add `stream_options`. */
+  streamUsage?: boolean | undefined;
+  /** The field in which the gateway adds its output limit; undefined for the default of its API. */
+  outputLimitField?: "max_tokens" | "max_completion_tokens" | "none" | undefined;
   /** Whether it should run models on a GPU, according to its option or its history; undefined if that is unknown. */
   gpu?: boolean | undefined;
   /** Whether other nodes can fetch its models as p2p blocks. */

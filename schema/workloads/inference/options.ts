@@ -93,6 +93,23 @@ const backend = section(
       apply: "hot",
       impact: "none",
     }),
+    streamUsage: option(z.boolean().optional(), {
+      description:
+        "Whether the gateway adds `stream_options` to get the token counts of OpenAI's streams. Defaults to true. If false, tokens may be estimated.",
+      example: false,
+      apply: "hot",
+      impact: "none",
+    }),
+    outputLimitField: option(z.enum(["max_tokens", "max_completion_tokens", "none"]).optional(), {
+      description:
+        "Field that carries the output limit of a chat. Use `max_tokens` if the server ignores `max_completion_tokens` (the default for Ollama), and `max_completion_tokens` if it rejects `max_tokens`. With `none`, no limit is added to any request. If unset, the client's field is kept, or `max_tokens` is added.",
+      example: "max_completion_tokens",
+      apply: "hot",
+      impact: weakens(
+        when("set to `none`", ({ after }) => after === "none"),
+        "the output limit for requests that name none",
+      ),
+    }),
     gpu: option(z.boolean().optional(), {
       description:
         "Whether an Ollama should run its models entirely on a GPU. If it should and does not, it is reported. By default, it should once it has used a GPU. This does not affect routing.",
@@ -423,6 +440,12 @@ export const inference = section(
         "Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects.",
       apply: "hot",
       impact: locksOut(lowered, "clients whose requests take longer"),
+    }),
+    streamHeartbeat: option(duration({ min: "0s", max: "1h" }).default("15s"), {
+      description:
+        "How long an event stream may be silent before the gateway sends a keep-alive comment. After the first comment, the status is 200 and a failure is an error event. `0s` disables the comments.",
+      apply: "hot",
+      impact: "none",
     }),
     keepAlive: option(duration({ min: "0s", max: "24h" }).default("5m"), {
       description:

@@ -7,8 +7,9 @@ import type { SharedConfig } from "../../sections.ts";
 type Backend = SharedConfig["inference"]["backends"][number];
 
 /** The options that belong to the server, so that a second entry could not have its own. */
-function listServerOptions({ api, apiKey, tier, includeModels, excludeModels }: Backend): unknown[] {
-  return [api, apiKey, tier, includeModels, excludeModels];
+function listServerOptions(backend: Backend): unknown[] {
+  const { api, apiKey, tier, includeModels, excludeModels, streamUsage, outputLimitField } = backend;
+  return [api, apiKey, tier, includeModels, excludeModels, streamUsage, outputLimitField];
 }
 
 function getServerUrl({ url, api }: Backend): string {
@@ -81,7 +82,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "one-backend-per-url",
     severity: "error",
-    description: "A model server that sets api, api_key, tier or a model filter must be listed only once.",
+    description:
+      "A model server that sets api, api_key, tier, stream_usage, output_limit_field or a model filter must be listed only once.",
     reads: ["inference.backends"],
     check: ({ inference: { backends } }) =>
       backends.flatMap((backend, index) => {
@@ -89,7 +91,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
         const options = [first, backend].flatMap(listServerOptions);
         return violationIf(first !== backend && options.some((option) => option !== undefined), {
           path: `inference.backends.${index}.url`,
-          message: `the model server ${JSON.stringify(first.name)} has the same URL, and a server has only one api, api_key, tier and model filter`,
+          message: `the model server ${JSON.stringify(first.name)} has the same URL, and a server has only one set of options`,
           want: "one entry for each server",
         });
       }),

@@ -1,5 +1,6 @@
 /** The behaviour of a mock model server: its models, its speed and its faults. */
 import { Random } from "../random.ts";
+import type { ProfileName } from "./profiles.ts";
 
 export interface MockModel {
   /** Includes the tag. */
@@ -18,7 +19,10 @@ export interface Fault {
   status?: number;
   /** For `error`. Default: a message that no client should ever see. */
   message?: string;
-  /** For `hang` and `drop`: tokens to write first. With the default of 0, the fault occurs before the headers. */
+  /**
+   * For `hang` and `drop`: tokens to write first. With the default of 0, the fault occurs before the headers.
+   * For `error`: if set, a server with a profile reports the error in its stream, after this many tokens.
+   */
   afterTokens?: number;
   /** Fraction of requests affected, from 0 to 1. The seed determines which. Default: all. */
   share?: number;
@@ -29,6 +33,8 @@ export interface Fault {
 }
 
 export interface MockBehaviour {
+  /** The OpenAI-compatible server to imitate, which lacks the routes under `/api`. Default: Ollama. */
+  profile?: ProfileName | undefined;
   version: string;
   models: readonly MockModel[];
   /** Names of the models in memory. */

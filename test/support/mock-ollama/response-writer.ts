@@ -2,6 +2,7 @@
 import type { ServerResponse } from "node:http";
 import { errorBody, prepareResponse, tokenChunk, type PreparedResponse, type ResponseFormat } from "./responses.ts";
 import { secretMessage, type MockBehaviour, type Fault } from "./behaviour.ts";
+import { profiles } from "./profiles.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** The request parameters that the mock uses. */
@@ -29,13 +30,13 @@ class ResponseCache {
 
   get(
     { shape, model, tokens, includeUsage }: GenerationRequest,
-    promptTokens: number,
+    { promptTokens, profile }: MockBehaviour,
   ): PreparedResponse & { all: Buffer } {
-    const key = `${shape} ${model} ${tokens} ${promptTokens} ${includeUsage}`;
+    const key = `${shape} ${model} ${tokens} ${promptTokens} ${includeUsage} ${profile}`;
     let found = this.#responses.get(key);
     if (found === undefined) {
-      const prepared = prepareResponse({ shape, model, tokens, promptTokens, includeUsage });
-      found = { ...prepared, all: Buffer.concat([...prepared.chunks, prepared.end]) };
+      const prepared = prepareResponse({ shape, model, tokens, promptTokens, includeUsage, profile });
+      found = { ...prepared, all: Buffer.concat([Buffer.from(prepared.start), ...prepared.chunks, prepared.end]) };
       if (this.#responses.size >= 1_000) this.#responses.clear();
       this.#responses.set(key, found);
     }
@@ -70,7 +71,7 @@ export class ResponseWriter {
     this.#behaviour = behaviour;
     this.#fault = fault;
     this.#recorder = recorder;
-    this.#prepared = cache.get(request, behaviour.promptTokens);
+    this.#prepared = cache.get(request, behaviour);
   }
 
   /** @param onEnd called once, regardless of the outcome */
@@ -81,7 +82,7 @@ export class ResponseWriter {
       this.#end(this.#response.writableFinished ? "answered" : "cancelled");
       onEnd();
     });
-    if (this.#fault?.kind === "error") {
+    if (this.#fault?.kind === "error" && this.#fault.afterTokens === undefined) {
       this.#fail(this.#fault);
       return;
     }
@@ -135,13 +136,14 @@ export class ResponseWriter {
   }
 
   #stream(): void {
-    const { chunks, end, all } = this.#prepared;
+    const { start, chunks, end, all } = this.#prepared;
     const response = this.#response;
     if (!response.headersSent) response.writeHead(200, { "content-type": contentTypes[this.#request.shape] });
     if (this.#interval === 0 && this.#fault === undefined && !this.#behaviour.stamps) {
       response.end(all);
       return;
     }
+    if (this.#written === 0 && start !== "") response.write(start);
     const due =
       this.#interval === 0
         ? chunks.length
@@ -180,8 +182,17 @@ export class ResponseWriter {
       this.#recorder.hung();
       return true;
     }
-    this.#drop();
+    if (kind === "error") this.#failInStream(fault);
+    else this.#drop();
     return true;
+  }
+
+  #failInStream({ status = 500, message = secretMessage }: Fault): void {
+    const { profile } = this.#behaviour;
+    if (profile === undefined) throw new Error("an error in a stream requires a profile");
+    this.#end("errors");
+    if (!this.#response.headersSent) this.#response.writeHead(200, { "content-type": "text/event-stream" });
+    this.#response.end(profiles[profile].streamError(status, message));
   }
 
   /** Flushes the written data first. */
@@ -192,7 +203,7 @@ export class ResponseWriter {
 
   #fail({ status = 500, message = secretMessage }: Fault): void {
     this.#end("errors");
-    const body = errorBody(this.#request.path, status, message);
+    const body = errorBody(this.#request.path, status, message, this.#behaviour.profile);
     this.#response.writeHead(status, { "content-type": json, "content-length": Buffer.byteLength(body) });
     this.#response.end(body);
   }

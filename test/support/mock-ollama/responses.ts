@@ -1,6 +1,7 @@
 /** The bytes that Ollama 0.24.0 writes (api/types.go, openai/openai.go, server/routes.go). Pure. */
 import { createHash } from "node:crypto";
 import type { MockBehaviour, MockModel } from "./behaviour.ts";
+import { type ProfileName, profiles } from "./profiles.ts";
 
 /** The APIs that return model output. */
 export type ResponseFormat = "generate" | "chat" | "openai-chat" | "openai-completion";
@@ -13,9 +14,12 @@ export interface ResponseParams {
   promptTokens: number;
   /** OpenAI only: whether the stream ends with a usage record. */
   includeUsage: boolean;
+  profile: ProfileName | undefined;
 }
 
 export interface PreparedResponse {
+  /** The bytes before the first token. */
+  start: string;
   /** One stream chunk per token. The text of token n is ` t<n>`. */
   chunks: readonly Buffer[];
   /** The bytes after the last token. */
@@ -61,7 +65,10 @@ export function tokenChunk(params: ChunkParams, text: string): string {
 
 export function prepareResponse(params: ResponseParams): PreparedResponse {
   const texts = Array.from({ length: params.tokens }, (_, index) => tokenText(index));
+  const { profile, shape, model } = params;
+  const head = openaiHead("chatcmpl-1", "chat.completion.chunk", model);
   return {
+    start: profile !== undefined && shape === "openai-chat" ? profiles[profile].preamble(head) : "",
     chunks: texts.map((text) => Buffer.from(tokenChunk(params, text))),
     end: Buffer.from(streamEnd(params)),
     whole: Buffer.from(nonStreamingBody(params, texts.join(""))),
@@ -77,7 +84,8 @@ function streamEnd(params: ResponseParams): string {
       return line(chatResult(params, ""));
     case "openai-chat": {
       const last = chatChunk(model, "", "stop");
-      const used = includeUsage ? event({ ...last, choices: [], usage: usage(params) }) : "";
+      const fields = params.profile === undefined ? { choices: [] } : profiles[params.profile].usageFields;
+      const used = includeUsage ? event({ ...last, ...fields, usage: usage(params) }) : "";
       return `${event(last)}${used}data: [DONE]\n\n`;
     }
     case "openai-completion": {
@@ -164,7 +172,8 @@ function event(record: Record<string, unknown>): string {
 }
 
 /** Returns an error in the format of the called API. */
-export function errorBody(path: string, status: number, message: string): string {
+export function errorBody(path: string, status: number, message: string, profile?: ProfileName): string {
+  if (profile !== undefined) return JSON.stringify(profiles[profile].errorBody(status, message));
   if (!path.startsWith("/v1/")) return JSON.stringify({ error: message });
   const type = status === 400 ? "invalid_request_error" : status === 404 ? "not_found_error" : "api_error";
   return line({ error: { message, type, param: null, code: null } });
@@ -216,8 +225,9 @@ export function show(): Record<string, unknown> {
 }
 
 /** `GET /v1/models`. */
-export function openaiModels({ models }: MockBehaviour): Record<string, unknown> {
-  const data = models.map(({ name }) => ({ id: name, object: "model", created, owned_by: "library" }));
+export function openaiModels({ models, profile }: MockBehaviour): Record<string, unknown> {
+  const fields = profile === undefined ? { created, owned_by: "library" } : profiles[profile].modelFields();
+  const data = models.map(({ name }) => ({ id: name, object: "model", ...fields }));
   return { object: "list", data };
 }
 

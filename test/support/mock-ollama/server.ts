@@ -1,10 +1,14 @@
-/** A mock of Ollama 0.24.0 with configurable speed and faults. Runs in the test's process or in its own (main.ts). */
+/**
+ * A mock of Ollama 0.24.0, or of another server (profiles.ts), with configurable speed and faults. Runs in the test's process
+ * or in its own (main.ts).
+ */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { ResponseWriter, type GenerationRequest } from "./response-writer.ts";
 import { errorBody, openaiModels, processes, show, tags, computeVector, type ResponseFormat } from "./responses.ts";
 import { defaultBehaviour, FaultChooser, secretMessage, type MockBehaviour, type MockModel } from "./behaviour.ts";
+import { profiles } from "./profiles.ts";
 import { Recorder } from "./recorder.ts";
 
 type Body = Readonly<Record<string, unknown>>;
@@ -111,6 +115,11 @@ export class MockOllama {
     const [path = "/"] = url.split("?");
     const shape = formatsByPath[path];
     const generates = shape !== undefined || embeddingPaths.has(path);
+    const { profile } = this.#behaviour;
+    if (profile !== undefined && !(path.startsWith("/v1/") && (generates || path === "/v1/models"))) {
+      send(response, 404, JSON.stringify(profiles[profile].unknownRoute));
+      return;
+    }
     const fault = this.#chooser.choose(generates);
     if (!generates) {
       if (fault?.kind === "hang") return;

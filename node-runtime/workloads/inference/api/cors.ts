@@ -42,7 +42,7 @@ export function setCorsHeaders(
   raw.setHeader("vary", "origin");
 }
 
-/** Responds to a preflight that passed {@link requireOrigin}. Any header is allowed, because none is forwarded. */
+/** Responds to a preflight that passed {@link requireOrigin}. Any header is allowed, because only known ones are forwarded. */
 export function handlePreflight({ headers }: FastifyRequest, reply: FastifyReply, methods: string): FastifyReply {
   return reply
     .code(204)

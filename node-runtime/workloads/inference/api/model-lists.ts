@@ -8,43 +8,45 @@ import { inferenceProblem } from "../problems.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";
+import { findCopies } from "./model-survey.ts";
 import { handleOtherMethods, retryIfUnknown, routeOptions, unknownModel } from "./route-options.ts";
 
 type Catalog = Pick<InferenceApiDeps, "fleet" | "settings">;
 
+/** `target` is the model that an alias stands for. */
+type ListedModel = ModelCopy & { target?: string };
+
 /**
- * Returns the served build of each model and alias.
+ * Returns the served build of each model and alias, most recently modified first, as Ollama does.
  * @param ollamaOnly omit the models that no Ollama has
  */
-function listModels({ fleet, settings }: Catalog, mayUse: ModelFilter, ollamaOnly: boolean): ModelCopy[] {
+function listModels({ fleet, settings }: Catalog, mayUse: ModelFilter, ollamaOnly: boolean): ListedModel[] {
   const { aliases } = settings();
-  const models = visibleModels(fleet, mayUse).filter(
+  const models: ListedModel[] = visibleModels(fleet, mayUse).filter(
     ({ name }) =>
       !aliases.has(modelKey(name)) && (!ollamaOnly || fleet.holders(name).some(({ api }) => api === "ollama")),
   );
   for (const alias of aliases.values()) {
     const [model] = listUsableModels(alias, { mayUse, ollamaOnly, oneBuild: false }, fleet);
     const copy = model === undefined ? undefined : fleet.served(model);
-    if (copy !== undefined) models.push({ ...copy, name: ollamaOnly ? withTag(alias.name) : alias.name });
+    if (copy !== undefined)
+      models.push({ ...copy, target: copy.name, name: ollamaOnly ? withTag(alias.name) : alias.name });
   }
-  return models;
+  return models.sort(
+    (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
+  );
 }
 
-/** Lists the served build of each model, most recently modified first, as Ollama does. */
-function listTags(catalog: Catalog, mayUse: ModelFilter, ollamaOnly = true): Record<string, unknown>[] {
-  return listModels(catalog, mayUse, ollamaOnly)
-    .sort(
-      (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
-    )
-    .map(({ name, modifiedAt, sizeBytes, digest, details, extra }) => ({
-      name,
-      model: name,
-      modified_at: modifiedAt,
-      size: sizeBytes,
-      digest,
-      details,
-      ...extra,
-    }));
+function listTags(catalog: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
+  return listModels(catalog, mayUse, true).map(({ name, modifiedAt, sizeBytes, digest, details, extra }) => ({
+    name,
+    model: name,
+    modified_at: modifiedAt,
+    size: sizeBytes,
+    digest,
+    details,
+    ...extra,
+  }));
 }
 
 /** Lists each model that is loaded on any backend, using the copy that expires last. */
@@ -74,12 +76,23 @@ function listLoaded(fleet: Pick<Fleet, "list">, mayUse: ModelFilter): Record<str
 
 /** Lists the models in OpenAI's format, as Ollama does. */
 function listOpenAi(catalog: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
-  return listTags(catalog, mayUse, false).map(({ name, modified_at: modifiedAt }) => ({
+  return listModels(catalog, mayUse, false).map(({ name, modifiedAt, target = name }) => ({
     id: name,
     object: "model",
-    created: Math.floor(Date.parse(String(modifiedAt)) / 1000) || 0,
-    owned_by: getOwner(String(name)),
+    created: Math.floor(Date.parse(modifiedAt) / 1000) || 0,
+    owned_by: getOwner(name),
+    ...getServerFields(catalog.fleet, target),
   }));
+}
+
+/** Returns the fields that OpenAI-compatible servers add to a model. The lowest number applies, because it fits all of them. */
+function getServerFields(fleet: Pick<Fleet, "holders">, model: string): Record<string, unknown> {
+  const fields: Record<string, unknown> = {};
+  const copies = fleet.holders(model).flatMap((holder) => (holder.api === "openai" ? findCopies(holder, model) : []));
+  for (const [name, value] of copies.flatMap(({ extra }) => Object.entries(extra ?? {}))) {
+    if (!(name in fields) || Number(value) < Number(fields[name])) fields[name] = value;
+  }
+  return fields;
 }
 
 /** Returns the lowest Ollama version among healthy backends, which clients can rely on; undefined if none is healthy. */

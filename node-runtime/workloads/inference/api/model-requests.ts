@@ -15,13 +15,21 @@ import { modelKey, withoutLocalSuffix } from "../model-name.ts";
 import { Relay } from "../proxy/relay.ts";
 import { ollamaStyle, openAiStyle, responsesStyle } from "../proxy/style.ts";
 import type { ModelRequest } from "../proxy/request.ts";
+import type { Backend } from "../types.ts";
 import { type Fields, parseBody, requireBody } from "./body.ts";
 import { checkFields, invalidField, formatLoadOptions, modelNamePattern } from "./fields.ts";
 import { type ParsedForm, parseForm } from "./form.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { setMembers } from "./json-edit.ts";
 import type { ModelRoute } from "./model-routes.ts";
-import { countChoices, getOutputLimit, limitOutput, mapCompletionLimit } from "./output-limit.ts";
+import {
+  adaptLimit,
+  countChoices,
+  getLimitField,
+  getOutputLimit,
+  limitOutput,
+  mapCompletionLimit,
+} from "./output-limit.ts";
 import { isUnloadRequest, findLoadedBackends, unload } from "./unload.ts";
 
 const operationsWithForms: ReadonlySet<Operation> = new Set(["transcribe", "image"]);
@@ -114,12 +122,18 @@ function parseRequest(
   const stream = route.streams !== undefined && (fields["stream"] ?? route.streams) === true;
   const streamOptions = fields["stream_options"] as Fields | null | undefined;
   // OpenAI's streams include token counts only on request.
-  const hidesUsage = stream && style === openAiStyle && streamOptions?.["include_usage"] !== true;
+  const lacksUsage = stream && style === openAiStyle && streamOptions?.["include_usage"] !== true;
+  const hidesUsage = (backend: Backend): boolean => lacksUsage && backend.streamUsage !== false;
   const isLimited = limitField !== undefined && limits.maxOutputTokens !== null;
   const limited = isLimited ? limitOutput(fields, limitField, limits.maxOutputTokens) : noChanges;
-  const common = hidesUsage ? { ...limited, stream_options: { ...streamOptions, include_usage: true } } : limited;
-  // Only for Ollama: OpenAI's own API rejects `max_tokens` next to `max_completion_tokens`.
   const mapped = limitField === "max_tokens" && !isLimited ? mapCompletionLimit(fields) : undefined;
+  const getLimits = (backend: Backend): Fields => {
+    if (isLimited) return adaptLimit(limited, fields, backend, route.path === "/v1/chat/completions");
+    // OpenAI's own API rejects `max_tokens` next to `max_completion_tokens`.
+    return (getLimitField(backend) === "max_tokens" ? mapped : undefined) ?? noChanges;
+  };
+  // Those of the latest attempt.
+  let sentLimits = limited;
   return {
     style,
     operation,
@@ -135,7 +149,10 @@ function parseRequest(
     bodyFor: (backend, aliasModel = aliasModels?.[0]) => {
       const model = getListedName(backend, aliasModel ?? (backend.api === "ollama" ? name : plainName));
       if (form !== undefined) return form.encode(model);
-      const changes = mapped !== undefined && backend.api === "ollama" ? { ...common, ...mapped } : common;
+      sentLimits = getLimits(backend);
+      const changes = hidesUsage(backend)
+        ? { ...sentLimits, stream_options: { ...streamOptions, include_usage: true } }
+        : sentLimits;
       if (model !== name) return setMembers(bytes, { ...changes, model });
       return changes === noChanges ? bytes : setMembers(bytes, changes);
     },
@@ -144,7 +161,7 @@ function parseRequest(
     base64: style === openAiStyle && operation === "embed" && fields["encoding_format"] === "base64",
     promptBytes: () => getPromptBytes(fields),
     outputLimit: () => {
-      if (limitField !== undefined) return getOutputLimit({ ...fields, ...limited }, limitField);
+      if (limitField !== undefined) return getOutputLimit({ ...fields, ...sentLimits }, limitField);
       return operationsWithoutOutput.has(operation) ? 0 : Infinity;
     },
     choices: limitField === undefined || style === ollamaStyle ? 1 : countChoices(fields),

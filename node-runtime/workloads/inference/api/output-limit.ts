@@ -1,5 +1,6 @@
 /** Enforces `inference.limits.max_output_tokens`, also on requests that name no limit. */
 import { isMap } from "@quorumkit/schema";
+import type { Backend } from "../types.ts";
 import type { Fields } from "./body.ts";
 import { invalidField } from "./fields.ts";
 
@@ -54,6 +55,24 @@ export function limitOutput(fields: Fields, field: LimitField, maximum: number):
   }
   const changes = Object.fromEntries(names.filter((name) => source[name] !== limit).map((name) => [name, limit]));
   return isOllama && field in changes ? { options: { ...source, ...changes } } : changes;
+}
+
+/** Returns undefined if the client's choice of field applies. Ollama ignores `max_completion_tokens`. */
+export function getLimitField({ api, outputLimitField }: Backend): Backend["outputLimitField"] {
+  return outputLimitField ?? (api === "ollama" ? "max_tokens" : undefined);
+}
+
+/**
+ * Adapts the result of {@link limitOutput} to a backend, which may reject a field that the client did not send.
+ * @param isChat whether the route also has the field `max_completion_tokens`
+ */
+export function adaptLimit(limited: Fields, fields: Fields, backend: Backend, isChat: boolean): Fields {
+  const field = getLimitField(backend);
+  const isGiven = (name: string): boolean => typeof fields[name] === "number";
+  if (field === "none") return Object.fromEntries(Object.entries(limited).filter(([name]) => isGiven(name)));
+  if (!isChat || field === "max_tokens" || isGiven("max_tokens") || !("max_tokens" in limited)) return limited;
+  const { max_tokens: limit, ...others } = limited;
+  return isGiven("max_completion_tokens") ? others : { ...others, [field ?? "max_tokens"]: limit };
 }
 
 /** Returns the `max_tokens` that Ollama needs, because it ignores `max_completion_tokens`. The lower limit applies. */

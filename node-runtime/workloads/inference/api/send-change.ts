@@ -5,14 +5,14 @@ import { ApiProblem } from "../../../http/problem.ts";
 import { inferenceProblem } from "../problems.ts";
 import { PlainAttempt } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
-import { getErrorMessage, redact } from "../proxy/backend-errors.ts";
+import { parseError, redact } from "../proxy/backend-errors.ts";
 import {
-  classifyOllamaError,
   connectionFailure,
   type Failure,
   finalProblem,
   interruptedMessage,
   nodeFailure,
+  recordFailure,
   responseFailure,
 } from "../proxy/failure.ts";
 import type { Backend } from "../types.ts";
@@ -117,14 +117,14 @@ function interruption(cause: string): Failure {
 
 /** An error in the progress tells the client why a download or a conversion failed, so it is passed on. */
 function streamFailure({ id }: Backend, record: string): Failure {
-  const failure = classifyOllamaError(`sent an error in its stream: ${record.slice(0, 2_000)}`);
-  const detail = `${redact(getErrorMessage(record))} (on the model server ${id})`;
+  const failure = recordFailure(record);
+  const detail = `${redact(parseError(record).message)} (on the model server ${id})`;
   return { problem: inferenceProblem("backend-failed", detail), ...failure };
 }
 
 function statusFailure(status: number, body: string): Failure {
   const cause = `responded with ${status}: ${body.slice(0, 2_000)}`;
-  const message = redact(getErrorMessage(body)) || "the model server rejected the request";
+  const message = redact(parseError(body).message) || "the model server rejected the request";
   const problem = new ApiProblem(status === 404 ? "not-found" : "invalid-request", message);
   const failure = status === 404 ? undefined : responseFailure(status, body);
   return failure ?? { outcome: { kind: "neutral" }, problem, cause };

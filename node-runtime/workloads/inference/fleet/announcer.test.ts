@@ -11,6 +11,8 @@ test("stores a backend in the format of all releases, defers new expiry times, a
   const backend = announcedBackend("a/local", {
     models: [{ ...modelCopy("m:1"), digest: "d", loaded, extra: { capabilities: [] } }],
     filter: { include: ["m*"], exclude: [] },
+    streamUsage: false,
+    outputLimitField: "none",
     gpu: true,
     runners: { loading: true, loadOptions: { d: "num_ctx=8" } },
   });
@@ -31,7 +33,8 @@ test("stores a backend in the format of all releases, defers new expiry times, a
     '"tier":1,"weight":1,"max_concurrent":4,"version":"0.9.6","healthy":true,"reason":null,"models":[{"name":"m:1",' +
     '"digest":"d","size":1000,"modified_at":"2026-01-01T00:00:00Z","details":{"family":"llama"},"loaded":{"size_vram":1,' +
     '"size":2,"expires_at":"first","extra":{"context_length":3}},"extra":{"capabilities":[]}}],' +
-    '"filter":{"include":["m*"],"exclude":[]},"gpu":true,"offers_blocks":false,' +
+    '"filter":{"include":["m*"],"exclude":[]},"stream_usage":false,"output_limit_field":"none",' +
+    '"gpu":true,"offers_blocks":false,' +
     '"runners":{"loading":true,"load_options":{"d":"num_ctx=8"}}}';
   assert.equal(await read(), stored);
   assert.deepEqual(parseAnnouncement(stored), { backend, leaving: false });

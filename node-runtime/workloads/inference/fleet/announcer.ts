@@ -41,6 +41,8 @@ const announcementSchema = z.object({
     }),
   ),
   filter: z.object({ include: z.array(z.string()).readonly(), exclude: z.array(z.string()).readonly() }).optional(),
+  stream_usage: z.boolean().optional(),
+  output_limit_field: z.enum(["max_tokens", "max_completion_tokens", "none"]).optional(),
   gpu: z.boolean().optional(),
   /**
    * Omitted for a backend that is not an Ollama. Releases without `api` require the field, so they ignore such a backend
@@ -67,6 +69,8 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving: boolean): str
     node_url: backend.nodeUrl,
     max_concurrent: backend.maxConcurrent,
     unlisted_since: backend.unlistedSince,
+    stream_usage: backend.streamUsage,
+    output_limit_field: backend.outputLimitField,
     models: backend.models.map(({ loaded, ...copy }) => ({
       ...copy,
       size: copy.sizeBytes,
@@ -90,7 +94,17 @@ function serializeAnnouncement(backend: AnnouncedBackend, leaving: boolean): str
 export function parseAnnouncement(text: string): Announcement | undefined {
   const { data } = announcementSchema.safeParse(parseJson(text));
   if (data === undefined) return undefined;
-  const { node_id, node_url, max_concurrent, unlisted_since, offers_blocks, runners, leaving = false, ...rest } = data;
+  const {
+    node_id,
+    node_url,
+    max_concurrent,
+    unlisted_since,
+    offers_blocks,
+    runners,
+    leaving = false,
+    ...others
+  } = data;
+  const { stream_usage, output_limit_field, ...rest } = others;
   const backend: AnnouncedBackend = {
     ...rest,
     id: `${node_id}/${data.name}`,
@@ -100,6 +114,8 @@ export function parseAnnouncement(text: string): Announcement | undefined {
     models: data.models.map(toModelCopy),
     offersBlocks: offers_blocks ?? false,
     ...(unlisted_since !== undefined && { unlistedSince: unlisted_since }),
+    ...(stream_usage !== undefined && { streamUsage: stream_usage }),
+    ...(output_limit_field !== undefined && { outputLimitField: output_limit_field }),
     ...(runners && { runners: { loading: runners.loading, loadOptions: runners.load_options } }),
   };
   return { backend, leaving };

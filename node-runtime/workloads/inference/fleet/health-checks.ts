@@ -1,5 +1,6 @@
 /** Queries a model server for its health and its models. */
 import * as z from "zod";
+import { isMap } from "@quorumkit/schema";
 import { describeConnectionError, readLimited } from "../../../common/http-client-helpers.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import { type BackendClient, pingPaths } from "../proxy/backend-client.ts";
@@ -64,7 +65,7 @@ const processesResponse = z.object({
     .nullable(),
 });
 
-const modelsResponse = z.object({ data: z.array(z.object({ id: z.string().min(1) })) });
+const modelsResponse = z.object({ data: z.array(z.looseObject({ id: z.string().min(1) })) });
 
 const knownFields = new Set(["name", "model", "digest", "size", "details", "modified_at", "size_vram", "expires_at"]);
 
@@ -96,9 +97,23 @@ export async function fetchBackendStatus(
 function parseOpenAiModels(body: unknown): ModelCopy[] {
   const { data: response } = modelsResponse.safeParse(body);
   if (response === undefined) throw new UnexpectedResponseError("the response to /v1/models is not in OpenAI's format");
-  // llama.cpp's `created` is the time of the request, which would change the announcement with every poll.
   const unknown = { digest: "", sizeBytes: 0, modifiedAt: "1970-01-01T00:00:00Z", details: {}, loaded: null };
-  return [...new Set(response.data.map(({ id }) => id))].sort().map((name) => ({ name, ...unknown }));
+  const entries = new Map(response.data.map((entry) => [entry.id, entry]));
+  return [...entries.keys()].sort().map((name) => {
+    const { meta, ...entry } = entries.get(name) ?? { id: name };
+    const extra = { ...pickNumbers(entry), ...(isMap(meta) && { meta: pickNumbers(meta) }) };
+    return { name, ...unknown, ...(Object.keys(extra).length > 0 && { extra }) };
+  });
+}
+
+/**
+ * Keeps sizes such as `max_model_len`. Other values can be file paths, or differ in every response as `created` does, which
+ * would change the announcement with every poll.
+ */
+function pickNumbers(entry: Record<string, unknown>): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(entry).filter(([name, value]) => typeof value === "number" && name !== "created"),
+  );
 }
 
 /** @throws UnexpectedResponseError with advice if a server without Ollama's routes has OpenAI's */

@@ -33,6 +33,8 @@ const minWarmth = 0.1;
 const absentFields = {
   superseded: undefined,
   filter: undefined,
+  streamUsage: undefined,
+  outputLimitField: undefined,
   gpu: undefined,
   crash: undefined,
   unlistedSince: undefined,
@@ -88,6 +90,8 @@ export class LiveBackend implements Backend {
   models!: readonly ModelCopy[];
   superseded: AnnouncedBackend["superseded"];
   filter: ModelGlobs | undefined;
+  streamUsage: boolean | undefined;
+  outputLimitField: AnnouncedBackend["outputLimitField"];
   gpu: boolean | undefined;
   offersBlocks!: boolean;
   local!: boolean;

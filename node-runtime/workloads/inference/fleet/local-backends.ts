@@ -218,6 +218,8 @@ export class LocalBackends {
       filter,
       weight,
       maxConcurrent,
+      streamUsage: settings.streamUsage,
+      outputLimitField: settings.outputLimitField,
       // The key never leaves this node.
       via: apiKey !== undefined || isLoopback(new URL(url).hostname) ? "node" : "direct",
       ...state,

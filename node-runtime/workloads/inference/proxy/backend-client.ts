@@ -289,11 +289,18 @@ export class BackendClient {
   }
 }
 
+/** They select a version or features of an API. */
+const apiHeaders = ["anthropic-version", "anthropic-beta", "openai-beta"];
+
 /** Apart from the trace context, no other client headers are forwarded, in particular no credentials or cookies. */
-function buildHeaders({ contentType, accept, requestId }: BackendRequest): string[] {
+function buildHeaders({ contentType, accept, requestId, caller }: BackendRequest): string[] {
   const headers = [forwardedRequestIdHeader, requestId];
   if (contentType !== undefined) headers.push("content-type", contentType);
   if (accept !== undefined) headers.push("accept", accept);
+  for (const name of apiHeaders) {
+    const value = caller?.headers[name];
+    if (typeof value === "string") headers.push(name, value);
+  }
   return headers;
 }
 

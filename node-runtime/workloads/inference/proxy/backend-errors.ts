@@ -1,5 +1,7 @@
-/** Interprets the error messages of model servers: Ollama 0.24 and 0.40, llama.cpp's server and vLLM. */
+/** Interprets the errors of model servers: Ollama 0.24 and 0.40, llama.cpp's server, vLLM, SGLang and LiteLLM. */
+import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import { ApiProblem } from "../../../http/problem.ts";
 
 /**
  * `request`: the request is at fault. `unknown-model`: the registry lacks the model. `load`: the model could not be loaded,
@@ -56,12 +58,51 @@ export function getErrorKind(message: string): ErrorKind | undefined {
   return patterns.find(([, pattern]) => pattern.test(message))?.[0];
 }
 
-/** Returns the message of an error body or stream record in any API's format, even a truncated one; empty if there is none. */
-export function getErrorMessage(text: string): string {
-  const quoted = /"(?:error|message)":\s*"((?:[^"\\]|\\u[0-9a-f]{4}|\\[^u]){0,500})/i.exec(text)?.[1] ?? "";
-  const message = (parseJson(`"${quoted}"`) as string | undefined) ?? "";
+export interface BackendError {
+  /** Empty if there is none. */
+  message: string;
+  /** Those of `type`, `code` and `param` that it has. */
+  fields: Readonly<Record<string, string | number>>;
+}
+
+const maxMessageLength = 2_000;
+
+/** Parses an error body, or the data of an error record, in any API's format. */
+export function parseError(text: string): BackendError {
+  const body = parseJson(text);
+  if (!isMap(body)) return { message: "", fields: {} };
+  const { error } = isMap(body["response"]) ? body["response"] : body;
+  const source = isMap(error) ? error : body;
+  const given = [error, source["message"], source["detail"]].find((value) => typeof value === "string") ?? "";
   // Ollama wraps the error bodies of llama.cpp's server.
-  return message.startsWith('{"error"') ? getErrorMessage(message) : message;
+  if (given.startsWith('{"error"')) return parseError(given);
+  const fields: Record<string, string | number> = {};
+  for (const name of ["type", "code", "param"]) {
+    const value = source[name];
+    // In a flat error event, `type` names the event.
+    if (typeof value === "number" || (typeof value === "string" && value !== "error")) fields[name] = value;
+  }
+  return { message: given.slice(0, maxMessageLength), fields };
+}
+
+/** The types and codes that blame the request. vLLM, SGLang, llama.cpp and LiteLLM use a status as the code. */
+const requestErrorNames =
+  /^(?:400|413|422|BadRequestError|invalid_(?:request|prompt|image|base64_image).*|context_length_exceeded|exceed_context_size_error|request_too_large|image_(?:too_.*|file_too_large|parse_error)|(?:image_)?content_policy_violation)$/;
+
+/** Returns whether the error's code blames the request, or else its type if the code is not a status. */
+export function blamesRequest({ fields: { type, code } }: BackendError): boolean {
+  const names = /^\d{3}$/.test(String(code)) ? [code] : [code, type];
+  return names.some((name) => requestErrorNames.test(String(name)));
+}
+
+/** A backend's error for which the request is at fault. The client gets its type, code and redacted message. */
+export class BackendRejection extends ApiProblem {
+  readonly fields: BackendError["fields"];
+
+  constructor({ message, fields }: BackendError) {
+    super("invalid-request", redact(message) || "the model server rejected the request");
+    this.fields = fields;
+  }
 }
 
 const addresses =

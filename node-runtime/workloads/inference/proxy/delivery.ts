@@ -1,11 +1,16 @@
 /** Delivers one attempt's response to the client: a stream record by record, any other response buffered. */
 import type { ServerResponse } from "node:http";
+import { isMap } from "@quorumkit/schema";
+import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
+import type { ApiProblem } from "../../../http/problem.ts";
 import { writeChunk } from "./response.ts";
 import { type Attempt, ResponseBuffer } from "./attempt.ts";
+import { parseError } from "./backend-errors.ts";
 import { Base64VectorEncoder } from "./embeddings.ts";
-import { responseFailure, type Failure, nodeFailure, classifyOllamaError } from "./failure.ts";
-import { findErrorRecord, RecordSplitter, withoutUsage } from "./records.ts";
+import { responseFailure, type Failure, nodeFailure, recordFailure, requestFailure } from "./failure.ts";
+import { RecordReader, type StreamRecord } from "./records.ts";
 import type { ModelRequest } from "./request.ts";
+import { hasType, isError, type JsonObject, StreamState, withoutUsage } from "./stream-state.ts";
 import type { TokenMeter } from "./tokens.ts";
 
 export interface Delivery {
@@ -17,13 +22,17 @@ export interface Delivery {
    */
   end(): Failure | undefined;
   /** Ends a response that has started, so that no client mistakes it for a complete one. */
-  interrupt(message: string): void;
+  interrupt(error: ApiProblem | string): void;
+  /** When a stream last wrote to the client. */
+  readonly lastWriteAt?: number;
 }
 
 export interface DeliveryContext {
   modelRequest: ModelRequest;
   attempt: Pick<Attempt<never>, "pause" | "resume">;
   meter: TokenMeter;
+  /** Whether heartbeats have started the response, with status 200. */
+  hasHeartbeat: () => boolean;
   /**
    * Writes the headers, which commits the response to this attempt.
    * @param length undefined if the response is streamed
@@ -31,49 +40,94 @@ export interface DeliveryContext {
   begin: (length?: number) => ServerResponse;
 }
 
-export class StreamDelivery implements Delivery {
-  readonly #context: DeliveryContext;
-  readonly #records: RecordSplitter;
-  #raw: ServerResponse | undefined;
-  #complete = false;
+const done = "[DONE]";
+const maxRecordBytes = 64 * 1024 * 1024;
+const byteOrderMark = /^\u00ef\u00bb\u00bf/;
 
-  constructor(context: DeliveryContext) {
+export class StreamDelivery implements Delivery {
+  lastWriteAt = 0;
+  readonly #context: DeliveryContext;
+  readonly #hidesUsage: boolean;
+  readonly #reader: RecordReader;
+  readonly #state: StreamState;
+  #raw: ServerResponse | undefined;
+  /** Accepted records. Comments wait here for the first event, so that the response can still fail with a status. */
+  #unsent = "";
+  #hasEvent = false;
+  /** Whether the backend's own error record was passed on. */
+  #sentError = false;
+
+  /** @param hidesUsage whether the gateway requested `usage` and the client did not */
+  constructor(context: DeliveryContext, hidesUsage: boolean) {
+    const { framing, isLast } = context.modelRequest.style;
     this.#context = context;
-    this.#records = new RecordSplitter(context.modelRequest.style);
+    this.#hidesUsage = hidesUsage;
+    this.#reader = new RecordReader(framing);
+    this.#state = new StreamState(isLast);
   }
 
   push(chunk: Buffer): Failure | undefined {
-    const data = this.#records.push(chunk);
-    if (data === undefined) return undefined;
-    const error = findErrorRecord(data, this.#context.modelRequest.style.errorStarts);
-    if (error !== 0) this.#forward(error === -1 ? data : data.subarray(0, error));
-    return error === -1
-      ? undefined
-      : classifyOllamaError(`sent an error in its stream: ${data.toString("utf8", error, error + 2_000)}`);
+    let failure: Failure | undefined;
+    for (const record of this.#reader.push(chunk)) failure ??= this.#accept(record);
+    this.#send();
+    const isTooLarge = this.#reader.pendingBytes + this.#unsent.length > maxRecordBytes;
+    return isTooLarge ? { outcome: { kind: "inconclusive" }, cause: "a record of its stream is too large" } : failure;
   }
 
   end(): Failure | undefined {
     // A request that only loads or unloads a model returns one record without a trailing newline.
-    const rest = this.#records.flush();
-    if (rest !== undefined && (this.#context.modelRequest.style.endsStream(rest) ?? this.#complete))
-      this.#forward(rest);
+    const rest = this.#reader.flush();
+    const isTruncated = rest.data !== undefined && rest.data !== done && parseJson(rest.data) === undefined;
+    const failure = isTruncated ? undefined : this.#accept(rest);
+    if (this.#sentError) this.#send();
+    if (failure !== undefined) return failure;
     // Ollama ends a stream like this if a model repeats itself, and under /v1 also after a failure.
-    if (!this.#complete)
+    if (isTruncated || !this.#state.isComplete)
       return { outcome: { kind: "inconclusive" }, cause: "its stream ended without the final record" };
+    this.#send();
     this.#raw?.end();
     return undefined;
   }
 
-  interrupt(message: string): void {
-    this.#raw?.end(this.#records.errorRecord(message));
+  interrupt(error: ApiProblem | string): void {
+    this.#raw?.end(this.#sentError ? "" : this.#context.modelRequest.style.errorRecord(error));
   }
 
-  #forward(data: Buffer): void {
-    const { modelRequest, attempt, meter, begin } = this.#context;
+  #accept(record: StreamRecord): Failure | undefined {
+    if (record.data === undefined) {
+      this.#unsent += record.text;
+      return undefined;
+    }
+    // A failed parse is slow, and every OpenAI stream has this record.
+    const parsed = record.data === done ? undefined : parseJson(record.data);
+    const value = isMap(parsed) ? parsed : {};
+    if (isError(record, value)) return this.#reject(record, value);
+    this.#hasEvent = true;
+    this.#state.add(record, value);
+    if (value === parsed) this.#context.meter.addRecord(value);
+    this.#unsent += this.#hidesUsage ? withoutUsage(record, value) : record.text;
+    return undefined;
+  }
+
+  #reject(record: StreamRecord, value: JsonObject): Failure {
+    const data = Buffer.from(record.data ?? "", "latin1").toString();
+    const failure = recordFailure(data);
+    // Agents read the code from this event, so it stays as it is unless its message must be hidden.
+    const isShown = failure.problem?.message === parseError(data).message;
+    this.#sentError = this.#hasEvent && isShown && hasType(record, value, "response.failed");
+    if (this.#sentError) this.#unsent += record.text;
+    return failure;
+  }
+
+  #send(): void {
+    if (!this.#hasEvent || this.#unsent === "") return;
+    const { attempt, begin, hasHeartbeat } = this.#context;
+    // A byte order mark is valid only at the very start.
+    const text = this.#raw === undefined && hasHeartbeat() ? this.#unsent.replace(byteOrderMark, "") : this.#unsent;
+    this.#unsent = "";
     this.#raw ??= begin();
-    this.#complete = modelRequest.style.endsStream(data) ?? this.#complete;
-    meter.push(data);
-    writeChunk(this.#raw, modelRequest.hidesUsage ? withoutUsage(data) : data, attempt);
+    this.lastWriteAt = performance.now();
+    writeChunk(this.#raw, Buffer.from(text, "latin1"), attempt);
   }
 }
 
@@ -119,14 +173,14 @@ export class BufferedDelivery implements Delivery {
 
 /** An error response. The client receives it only if it concerns the request. */
 export class ErrorDelivery implements Delivery {
-  readonly #begin: DeliveryContext["begin"];
+  readonly #context: DeliveryContext;
   readonly #status: number;
   readonly #fromNode: boolean;
   readonly #buffer = new ResponseBuffer();
 
   /** @param fromNode whether the backend's node generated the response, rather than the backend */
-  constructor({ begin }: DeliveryContext, status: number, fromNode: boolean) {
-    this.#begin = begin;
+  constructor(context: DeliveryContext, status: number, fromNode: boolean) {
+    this.#context = context;
     this.#status = status;
     this.#fromNode = fromNode;
   }
@@ -139,9 +193,13 @@ export class ErrorDelivery implements Delivery {
 
   end(): Failure | undefined {
     const body = this.#buffer.bytes();
-    const failure = (this.#fromNode ? nodeFailure : responseFailure)(this.#status, body.toString());
-    if (failure === undefined) this.#begin(body.length).end(body);
-    return failure;
+    const text = body.toString();
+    const failure = (this.#fromNode ? nodeFailure : responseFailure)(this.#status, text);
+    if (failure !== undefined) return failure;
+    if (this.#context.hasHeartbeat())
+      return requestFailure(parseError(text), `responded with ${this.#status}: ${text.slice(0, 2_000)}`);
+    this.#context.begin(body.length).end(body);
+    return undefined;
   }
 
   interrupt(): void {

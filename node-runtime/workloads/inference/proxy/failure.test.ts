@@ -80,9 +80,9 @@ test("reports a client's mistake as 400 with the backend's reason, in the format
   }
 });
 
-test("reads the message of a truncated body", () => {
-  const body = JSON.stringify({ error: { code: 500, message: `Failed to parse tools: ${'"\u0001'.repeat(900)}` } });
-  assert.match(responseFailure(500, body)?.problem?.message ?? "", /^Failed to parse tools: "/);
+test("reads the start of a long message", () => {
+  const body = JSON.stringify({ error: { code: 500, message: `Failed to parse tools: ${'"\u0001'.repeat(9_000)}` } });
+  assert.match(responseFailure(500, body)?.problem?.message ?? "", /^Failed to parse tools: ".{1976}$/);
 });
 
 test("removes paths and addresses from a message", () => {

@@ -2,11 +2,18 @@
  * Classifies a failed attempt: its effect on the backend, whether it can be retried, and the error for the client. The
  * client gets the backend's text only if the request is at fault.
  */
-import { ApiProblem } from "../../../http/problem.ts";
+import type { ApiProblem } from "../../../http/problem.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, Outcome } from "../types.ts";
 import { inferenceProblem } from "../problems.ts";
-import { getErrorKind, getErrorMessage, redact } from "./backend-errors.ts";
+import {
+  type BackendError,
+  BackendRejection,
+  blamesRequest,
+  getErrorKind,
+  parseError,
+  redact,
+} from "./backend-errors.ts";
 
 /** The backend's load, reported by its node. Only set on the backend's own responses, never on the node's rejections. */
 export const loadHeader = "x-quorumkit-backend-load";
@@ -63,6 +70,8 @@ export function responseFailure(status: number, body: string): Failure | undefin
   const cause = `responded with ${status}: ${body.slice(0, 2_000)}`;
   // Ollama returns 503 if its queue is full, and a hosted API 429 at its rate limit.
   if (status === 503 || status === 429) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
+  const error = parseError(body);
+  if (status === 404 && namesMissingObject(error)) return undefined;
   // Servers mention the model if it is missing, and respond to an unknown path with a generic message.
   if (status === 405 || (status === 404 && !/model/i.test(body))) return missingRoute(status, cause);
   if (status === 404) {
@@ -72,20 +81,26 @@ export function responseFailure(status: number, body: string): Failure | undefin
     );
     return { outcome: { kind: "inconclusive" }, retry: "error-answer", problem, cause };
   }
-  if (status === 400) return correctBadRequest(body, cause);
+  if (status === 400) return correctBadRequest(error, cause);
   // The model or the server lacks a capability, such as embeddings.
-  if (status === 501)
-    return { ...requestFailure(getErrorMessage(body), cause), retry: "error-answer", lacksRoute: true };
+  if (status === 501) return { ...requestFailure(error, cause), retry: "error-answer", lacksRoute: true };
   // Model servers use no other 5xx status, so this comes from a proxy in front of one.
   if (status > 500) return { outcome: { kind: "model-failed" }, cause };
   if (status < 500) return undefined;
-  const failure = classifyOllamaError(cause);
+  const failure = classifyError(error, cause);
   return failure.outcome.kind === "inconclusive" ? { ...failure, unexplained: true } : failure;
 }
 
 /** Whether a backend's status concerns the node's credentials. The client's own are never forwarded. */
 export function isDenied(status: number): boolean {
   return status === 401 || status === 403;
+}
+
+/** Whether a 404 concerns an object that the request refers to, such as a previous response, rather than its route or model. */
+function namesMissingObject({ message, fields: { param = "model" } }: BackendError): boolean {
+  return (
+    !["model", "None", ""].includes(String(param)) || /\b(?:response|item|conversation|file) with id\b/i.test(message)
+  );
 }
 
 function missingRoute(status: number, cause: string): Failure {
@@ -95,26 +110,28 @@ function missingRoute(status: number, cause: string): Failure {
 }
 
 /** Ollama's /api/embed also responds with 400 if the model has crashed. */
-function correctBadRequest(body: string, cause: string): Failure | undefined {
-  const message = getErrorMessage(body);
+function correctBadRequest(error: BackendError, cause: string): Failure | undefined {
+  const { message } = error;
   if (getErrorKind(message) === "crash") return { outcome: { kind: "model-failed" }, cause };
-  return redact(message) === message ? undefined : requestFailure(message, cause);
+  return redact(message) === message ? undefined : requestFailure(error, cause);
 }
 
-function requestFailure(message: string, cause: string): Failure {
-  const problem = new ApiProblem("invalid-request", redact(message) || "the model server rejected the request");
-  return { outcome: { kind: "neutral" }, problem, cause };
+export function requestFailure(error: BackendError, cause: string): Failure {
+  return { outcome: { kind: "neutral" }, problem: new BackendRejection(error), cause };
 }
 
-/**
- * Classifies an error from a response or a stream. Only errors that are clearly the backend's own count against it.
- * @param cause contains the error body or record
- */
-export function classifyOllamaError(cause: string): Failure {
-  const message = getErrorMessage(cause);
+/** Classifies an error record in a stream. */
+export function recordFailure(data: string): Failure {
+  return classifyError(parseError(data), `sent an error in its stream: ${data.slice(0, 2_000)}`);
+}
+
+/** Only errors that are clearly the backend's own count against it. A known message takes precedence over the code. */
+function classifyError(error: BackendError, cause: string): Failure {
+  const { message } = error;
   switch (getErrorKind(message)) {
     case "request":
-      return requestFailure(message, cause);
+      // Servers label these as their own failures.
+      return requestFailure(blamesRequest(error) ? error : { message, fields: {} }, cause);
     case "unknown-model": {
       const problem = inferenceProblem("unknown-model", `the registry has no model with that name (${message})`);
       return { outcome: { kind: "neutral" }, problem, cause };
@@ -126,7 +143,7 @@ export function classifyOllamaError(cause: string): Failure {
     case "crash":
       return { outcome: { kind: "model-failed" }, cause };
     case undefined:
-      return { outcome: { kind: "inconclusive" }, cause };
+      return blamesRequest(error) ? requestFailure(error, cause) : { outcome: { kind: "inconclusive" }, cause };
   }
 }
 

@@ -1,68 +1,79 @@
-/** Splits a stream into records without parsing them, so that our error record always follows a complete record. */
-import type { ApiStyle } from "./style.ts";
+/**
+ * Splits a stream into records: server-sent events, or lines. Only complete records are passed on, so the gateway can add
+ * its own between them. All strings are Latin-1, which keeps every byte and does not change the structure of JSON.
+ */
+import { createParser, type EventSourceParser } from "eventsource-parser";
 
-/** A longer record is emitted in parts. */
-const maxPendingBytes = 64 * 1024;
-const newline = 10;
+export type Framing = "events" | "lines";
 
-export class RecordSplitter {
-  readonly #style: ApiStyle;
-  #pending: Buffer | undefined;
-  /** Whether part of a long record has been emitted. */
-  #inRecord = false;
+export interface StreamRecord {
+  /** As the backend sent it, including the separator. */
+  text: string;
+  /** The type of a named event. */
+  event: string | undefined;
+  /** Undefined for comments and blank lines. */
+  data: string | undefined;
+}
 
-  constructor(style: ApiStyle) {
-    this.#style = style;
+const separators: Readonly<Record<Framing, RegExp>> = { events: /(?:\n|\r\n|\r(?!\n)){2}/g, lines: /\n/g };
+
+export class RecordReader {
+  readonly #separator: RegExp;
+  readonly #parser: EventSourceParser | undefined;
+  #pending = "";
+  /** The last character of `pending`, at which a separator may start. Reading it from there would copy the whole string. */
+  #last = "";
+  #record: StreamRecord = { text: "", event: undefined, data: undefined };
+
+  constructor(framing: Framing) {
+    this.#separator = separators[framing];
+    if (framing === "lines") return;
+    this.#parser = createParser({
+      onEvent: ({ event, data }) => {
+        this.#record.event = event;
+        this.#record.data = data;
+      },
+      // Older versions of llama.cpp's server report errors in a field that the standard lacks.
+      onError: ({ field, value }) => {
+        if (field === "error") Object.assign(this.#record, { event: "error", data: value });
+      },
+    });
   }
 
-  /** @returns the complete records so far, unchanged; undefined if there are none */
-  push(chunk: Buffer): Buffer | undefined {
-    const data = this.#pending === undefined ? chunk : Buffer.concat([this.#pending, chunk]);
-    this.#pending = undefined;
-    const { separator } = this.#style;
-    const index = data.lastIndexOf(separator);
-    if (index === -1 && data.length <= maxPendingBytes) {
-      this.#pending = data;
-      return undefined;
+  /** Size of the incomplete record. */
+  get pendingBytes(): number {
+    return this.#pending.length;
+  }
+
+  /** @returns the records that the chunk completes */
+  push(chunk: Buffer): StreamRecord[] {
+    const separator = this.#separator;
+    const text = this.#last + chunk.toString("latin1");
+    const records: StreamRecord[] = [];
+    let start = this.#last.length;
+    separator.lastIndex = 0;
+    while (separator.test(text)) {
+      const end = separator.lastIndex;
+      records.push(this.#parse(this.#pending + text.slice(start, end)));
+      this.#pending = "";
+      start = end;
     }
-    this.#inRecord = index === -1;
-    const end = index + separator.length;
-    if (index === -1 || end === data.length) return data;
-    this.#pending = data.subarray(end);
-    return data.subarray(0, end);
+    this.#pending += text.slice(start);
+    this.#last = this.#pending === "" ? "" : text.slice(-1);
+    return records;
   }
 
-  /** Returns the remaining bytes at the end of the stream. */
-  flush(): Buffer | undefined {
-    const pending = this.#pending;
-    this.#pending = undefined;
-    return pending;
+  /** Returns the rest of the stream as a record, although it lacks its separator. */
+  flush(): StreamRecord {
+    const record = this.#parse(this.#pending);
+    this.#parser?.feed("\n\n");
+    return record;
   }
 
-  /** Returns the final record for an interrupted stream. */
-  errorRecord(message: string): string {
-    return (this.#inRecord ? this.#style.separator.toString() : "") + this.#style.errorRecord(message);
+  #parse(text: string): StreamRecord {
+    const isLine = this.#parser === undefined && text.trim() !== "";
+    this.#record = { text, event: undefined, data: isLine ? text : undefined };
+    this.#parser?.feed(text);
+    return this.#record;
   }
-}
-
-/** Returns the offset of the first error record, or -1 if there is none. */
-export function findErrorRecord(data: Buffer, starts: readonly Buffer[]): number {
-  let first = -1;
-  for (const start of starts) {
-    let index = data.indexOf(start);
-    while (index > 0 && data[index - 1] !== newline) index = data.indexOf(start, index + 1);
-    if (index !== -1 && (first === -1 || index < first)) first = index;
-  }
-  return first;
-}
-
-const usageMark = Buffer.from('"usage":{');
-const usageRecord = /^data: \{.*"choices":\[\].*\n\n/gm;
-/** `/v1/completions` adds this to all other records. */
-const usageOfZeros = ',"usage":{"prompt_tokens":0,"completion_tokens":0,"total_tokens":0}';
-
-/** Returns OpenAI records as they would be without `include_usage`. */
-export function withoutUsage(records: Buffer): Buffer {
-  if (!records.includes(usageMark)) return records;
-  return Buffer.from(records.toString("latin1").replace(usageRecord, "").replaceAll(usageOfZeros, ""), "latin1");
 }

@@ -34,6 +34,19 @@ test("a missing route counts neither against the backend nor against the retry b
   assert.match(text, /no model server that has the model supports this route.*route_not_supported/);
 });
 
+test("a 404 for an unknown response ID reaches the client unchanged, without a retry", async (t) => {
+  const { rejecting, send } = await prepare(t);
+  for (const error of [
+    { message: "Response with id 'resp_1' not found.", type: "invalid_request_error", param: null, code: 404 },
+    { message: "This model has no such response.", param: "previous_response_id" },
+  ]) {
+    rejecting.handler = json({ error }, 404);
+    assert.deepEqual(await send(), { status: 404, text: JSON.stringify({ error }), outcomes: ["neutral"] });
+  }
+  rejecting.handler = json({ error: { message: "The model `tiny` does not exist.", param: "model" } }, 404);
+  assert.deepEqual((await send()).outcomes, ["inconclusive", "succeeded"]);
+});
+
 test("a backend's 401 or 403 reaches neither the client nor, with its body, the log", async (t) => {
   const { rejecting, gateway, send } = await prepare(t);
   for (const status of [401, 403]) {

@@ -16,6 +16,7 @@ import { NoBackendError } from "../scheduling/errors.ts";
 import type { Backend, BackendId, Outcome, Placement, PlacementRequest, Priority } from "../types.ts";
 import { responseHeaders, beginResponse } from "./response.ts";
 import { type ResponseListener, pingBackend, PlacedAttempt } from "./attempt.ts";
+import { BackendRejection } from "./backend-errors.ts";
 import { ErrorDelivery, StreamDelivery, BufferedDelivery } from "./delivery.ts";
 import {
   coldStartFailure,
@@ -70,6 +71,8 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
   #firstByteAt: number | undefined;
   /** When a backend got the request, or last sent part of a stream; undefined if no backend has worked on it. */
   #workingSince: number | undefined;
+  /** When the last heartbeat was sent. The first one starts the response, but leaves the choice of attempt open. */
+  #heartbeatAt: number | undefined;
   #overhead: number | undefined;
   #finished = false;
 
@@ -120,6 +123,7 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       this.#finish(this.#chosen.status);
       return;
     }
+    this.#sendHeartbeat(now);
     const [attempt] = this.#running;
     const waiting = this.#request.stream && this.#chosen === undefined && attempt !== undefined;
     if (!waiting || now - attempt.sentAt <= firstTokenTimeout) return;
@@ -129,16 +133,33 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.#timeOut(detail, { kind: "unreachable" });
   }
 
+  /** Keeps proxies from closing a silent event stream. Time in the queue does not count, so that a 503 keeps its status. */
+  #sendHeartbeat(now: number): void {
+    const { stream, style } = this.#request;
+    const interval = this.#deps.settings().streamHeartbeat;
+    if (!stream || style.framing !== "events" || interval === 0) return;
+    const attempt = this.#chosen ?? this.#running[0];
+    const silentSince = Math.max(this.#heartbeatAt ?? attempt?.sentAt ?? now, attempt?.delivery?.lastWriteAt ?? 0);
+    if (now - silentSince < interval) return;
+    const { raw } = this.#reply;
+    if (!raw.headersSent && attempt !== undefined) this.#writeHead(attempt, 200, "text/event-stream");
+    this.#heartbeatAt = now;
+    raw.write(": keep-alive\n\n");
+  }
+
   onHead(attempt: PlacedAttempt, status: number, headers: IncomingHttpHeaders): void {
     attempt.status = status;
     const { backend } = attempt.placement;
     const load = headers[loadHeader];
     if (typeof load === "string") this.#deps.onLoad(backend.id, Number(load));
     const begin = (length?: number) => this.#begin(attempt, headers["content-type"], length);
-    const context = { modelRequest: this.#request, attempt, meter: this.#meter, begin };
-    if (status === 200)
-      attempt.delivery = this.#request.stream ? new StreamDelivery(context) : new BufferedDelivery(context);
-    else attempt.delivery = new ErrorDelivery(context, status, this.#deps.client.isFromNode(backend, headers));
+    const modelRequest = this.#request;
+    const hasHeartbeat = () => this.#heartbeatAt !== undefined;
+    const context = { modelRequest, attempt, meter: this.#meter, begin, hasHeartbeat };
+    if (status !== 200)
+      attempt.delivery = new ErrorDelivery(context, status, this.#deps.client.isFromNode(backend, headers));
+    else if (modelRequest.stream) attempt.delivery = new StreamDelivery(context, modelRequest.hidesUsage(backend));
+    else attempt.delivery = new BufferedDelivery(context);
   }
 
   onData(attempt: PlacedAttempt, chunk: Buffer): void {
@@ -273,10 +294,14 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     this.#firstByteAt = performance.now();
     if (this.#hedged !== undefined) this.#deps.metrics.hedged(this.#hedged === attempt ? "second" : "first");
     this.#cancel(neutral, attempt);
-    const { backend, queueMilliseconds } = attempt.placement;
+    if (this.#heartbeatAt !== undefined) return this.#reply.raw;
+    return this.#writeHead(attempt, attempt.status, contentType ?? "application/json", length);
+  }
+
+  #writeHead({ placement }: PlacedAttempt, status: number, contentType: string, length?: number): ServerResponse {
+    const { backend, queueMilliseconds } = placement;
     const origin = { backend, queueMilliseconds, gatewayMilliseconds: this.#overhead ?? 0 };
-    const headers = responseHeaders(this.requestId, contentType ?? "application/json", origin);
-    return beginResponse(this.#reply, attempt.status, headers, length);
+    return beginResponse(this.#reply, status, responseHeaders(this.requestId, contentType, origin), length);
   }
 
   #fail(attempt: PlacedAttempt, failure: Failure): void {
@@ -288,7 +313,11 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
       this.#deps.log.warn(logFields, "a request to a model server failed");
     }
     if (attempt === this.#chosen) {
-      this.#interrupt(attempt, failure.problem?.message ?? interruptedMessage);
+      const { problem } = failure;
+      this.#interrupt(
+        attempt,
+        problem instanceof BackendRejection ? problem : (problem?.message ?? interruptedMessage),
+      );
       return;
     }
     this.#running.splice(this.#running.indexOf(attempt), 1);
@@ -344,15 +373,23 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     else this.#interrupt(this.#chosen, problem.message);
   }
 
-  #interrupt(attempt: PlacedAttempt, message: string): void {
-    this.#deps.metrics.interrupted(attempt.placement.backend.nodeId);
-    attempt.delivery?.interrupt(message);
+  /** @param error a message, unless the request is at fault */
+  #interrupt(attempt: PlacedAttempt, error: BackendRejection | string): void {
+    if (typeof error === "string") this.#deps.metrics.interrupted(attempt.placement.backend.nodeId);
+    attempt.delivery?.interrupt(error);
     this.#finish(attempt.status);
   }
 
   #reject(error: unknown): void {
-    this.#finish(toProblem(error).statusCode);
-    this.#reply.send(error);
+    const problem = toProblem(error);
+    this.#finish(problem.statusCode);
+    if (this.#heartbeatAt === undefined) {
+      this.#reply.send(error);
+      return;
+    }
+    // The client already has status 200, but the availability SLO must count the failure.
+    this.#reply.raw.statusCode = problem.statusCode;
+    this.#reply.raw.end(this.#request.style.errorRecord(problem));
   }
 
   #onClientClose(): void {

@@ -31,8 +31,8 @@ export interface ModelRequest extends Runner {
    * @param aliasModel one of `aliasModels`; the first by default
    */
   bodyFor: (backend: Backend, aliasModel?: string) => Buffer | readonly Buffer[];
-  /** Whether the gateway requested `usage` in the stream and the client did not. */
-  hidesUsage: boolean;
+  /** Whether the gateway requests `usage` in the stream of a backend and the client did not. */
+  hidesUsage: (backend: Backend) => boolean;
   /** Whether it only unloads the model. */
   unloads: boolean;
   /** Whether the client requested base64 vectors. */

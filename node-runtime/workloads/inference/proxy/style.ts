@@ -1,62 +1,47 @@
 /** The stream and error formats of the APIs. */
 import type { ApiProblem } from "../../../http/problem.ts";
+import { BackendRejection } from "./backend-errors.ts";
+import type { Framing } from "./records.ts";
+import { hasType, type RecordTest } from "./stream-state.ts";
 
 export interface ApiStyle {
   name: "ollama" | "openai" | "anthropic";
-  /** Follows each record of a stream. */
-  separator: Buffer;
-  /** The prefixes of error records. */
-  errorStarts: readonly Buffer[];
-  /** Returns whether the last of these records completes the stream; undefined if they do not show it. */
-  endsStream: (records: Buffer) => boolean | undefined;
-  /** Returns the final record of an interrupted stream. */
-  errorRecord: (message: string) => string;
+  framing: Framing;
+  /** Returns whether a record completes the stream. */
+  isLast: RecordTest;
+  /**
+   * Returns the final record of a stream that has failed.
+   * @param error a message if the stream was interrupted
+   */
+  errorRecord: (error: ApiProblem | string) => string;
   errorBody: (problem: ApiProblem) => string;
-}
-
-const doneKey = Buffer.from('"done":');
-const durationKey = Buffer.from('"total_duration":');
-const errorData = Buffer.from('data: {"error":');
-const errorEvent = Buffer.from("event: error\n");
-
-/** Model output cannot contain such a line, because its newlines are escaped. */
-function endsWithLine(...lines: string[]): ApiStyle["endsStream"] {
-  const marks = lines.map((line) => Buffer.from(`${line}\n`));
-  return (records) => marks.some((mark) => records.includes(mark)) || undefined;
 }
 
 /** Newline-delimited JSON. Errors are `{"error":"…"}`. */
 export const ollamaStyle: ApiStyle = {
   name: "ollama",
-  separator: Buffer.from("\n"),
-  errorStarts: [Buffer.from('{"error":')],
-  endsStream: (records) => {
-    const index = records.lastIndexOf(doneKey);
-    // A long record arrives in parts, which may be split anywhere.
-    if (index === -1) return records.includes(durationKey) || undefined;
-    return records.toString("latin1", index + doneKey.length, index + doneKey.length + 5).includes("true");
-  },
-  errorRecord: (message) => `${JSON.stringify({ error: message })}\n`,
+  framing: "lines",
+  isLast: (_record, { done }) => done === true,
+  errorRecord: (error) => `${JSON.stringify({ error: typeof error === "string" ? error : error.message })}\n`,
   errorBody: ({ message }) => JSON.stringify({ error: message }),
 };
 
 /** Server-sent events. Errors follow OpenAI's error code reference. */
 export const openAiStyle: ApiStyle = {
   name: "openai",
-  separator: Buffer.from("\n\n"),
-  errorStarts: [errorData],
-  endsStream: endsWithLine("data: [DONE]"),
-  errorRecord: (message) => `data: ${JSON.stringify({ error: streamError(message) })}\n\n`,
+  framing: "events",
+  isLast: ({ data }) => data?.startsWith("[DONE]") === true,
+  errorRecord: (error) => `data: ${JSON.stringify({ error: streamError(error) })}\n\n`,
   errorBody: (problem) => JSON.stringify({ error: openAiError(problem) }),
 };
 
 /** OpenAI's Responses API, which has named events. */
 export const responsesStyle: ApiStyle = {
   ...openAiStyle,
-  errorStarts: [errorEvent, Buffer.from("event: response.failed\n"), errorData],
-  endsStream: endsWithLine("event: response.completed", "event: response.incomplete"),
-  errorRecord: (message) => {
-    const error = streamError(message);
+  isLast: (record, value) =>
+    hasType(record, value, "response.completed") || hasType(record, value, "response.incomplete"),
+  errorRecord: (cause) => {
+    const error = streamError(cause);
     // The API defines the flat fields, and OpenAI's clients throw only if there is a nested `error`.
     return `event: error\ndata: ${JSON.stringify({ ...error, type: "error", error })}\n\n`;
   },
@@ -65,20 +50,26 @@ export const responsesStyle: ApiStyle = {
 /** Anthropic's Messages API. */
 export const anthropicStyle: ApiStyle = {
   name: "anthropic",
-  separator: openAiStyle.separator,
-  errorStarts: [errorEvent, errorData],
-  endsStream: endsWithLine("event: message_stop"),
-  errorRecord: (message) => `event: error\ndata: ${anthropicError("api_error", message)}\n\n`,
-  errorBody: ({ statusCode, message }) =>
-    anthropicError(anthropicTypes[statusCode] ?? errorTypes[statusCode] ?? "api_error", message),
+  framing: "events",
+  isLast: (record, value) => hasType(record, value, "message_stop"),
+  errorRecord: (error) => `event: error\ndata: ${anthropicError(error)}\n\n`,
+  errorBody: anthropicError,
 };
 
-function streamError(message: string): Record<string, unknown> {
-  return { message, type: "server_error", param: null, code: "stream_cut" };
+function streamError(error: ApiProblem | string): Record<string, unknown> {
+  if (typeof error !== "string") return openAiError(error);
+  return { message: error, type: "server_error", param: null, code: "stream_cut" };
 }
 
-function anthropicError(type: string, message: string): string {
-  return JSON.stringify({ type: "error", error: { type, message } });
+function anthropicError(cause: ApiProblem | string): string {
+  if (typeof cause === "string") return JSON.stringify({ type: "error", error: { type: "api_error", message: cause } });
+  const { statusCode, message } = cause;
+  const type = anthropicTypes[statusCode] ?? errorTypes[statusCode] ?? "api_error";
+  return JSON.stringify({ type: "error", error: { type, message, ...getBackendFields(cause) } });
+}
+
+function getBackendFields(problem: ApiProblem): object | undefined {
+  return problem instanceof BackendRejection ? problem.fields : undefined;
 }
 
 /** Error types that differ from OpenAI's. */
@@ -116,5 +107,6 @@ function openAiError(problem: ApiProblem): Record<string, unknown> {
     type: problem.code === "quota-exceeded" ? "insufficient_quota" : (errorTypes[problem.statusCode] ?? "server_error"),
     param: typeof field === "string" ? field : null,
     code: errorCodes[problem.code] ?? problem.code.replaceAll("-", "_"),
+    ...getBackendFields(problem),
   };
 }

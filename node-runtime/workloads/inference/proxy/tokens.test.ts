@@ -3,12 +3,13 @@ import { test } from "node:test";
 import { TokenMeter } from "./tokens.ts";
 
 function count(
-  response: string,
+  response: string | Record<string, unknown>[],
   { complete = true, silence = 0, limit = Infinity, promptBytes = 40, choices = 1 } = {},
 ) {
   const request = { quota: undefined, promptBytes: () => promptBytes, outputLimit: () => limit, choices };
   const meter = new TokenMeter(request, { spend: () => undefined, hasLeft: () => true });
-  meter.push(Buffer.from(response));
+  if (typeof response === "string") meter.push(Buffer.from(response));
+  else for (const record of response) meter.addRecord(record);
   return meter.close(complete, silence);
 }
 
@@ -44,9 +45,9 @@ test("takes the counts of several completions as a lower bound", () => {
 });
 
 test("does not trust the preliminary counts of an interrupted stream", () => {
-  const start = 'data: {"message":{"usage":{"input_tokens":1,"output_tokens":1}}}\n\n';
-  const delta = 'data: {"delta":{"text":"a"}}\n\n';
-  assert.deepEqual(count(start + delta.repeat(9), { complete: false }), { input: 10, output: 10 });
+  const start = { message: { usage: { input_tokens: 1, output_tokens: 1 } } };
+  const deltas = Array.from({ length: 9 }, () => ({ delta: { text: "a" } }));
+  assert.deepEqual(count([start, ...deltas], { complete: false }), { input: 10, output: 10 });
 });
 
 test("charges a stream incrementally, and only the remainder at its end", () => {

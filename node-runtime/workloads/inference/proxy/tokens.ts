@@ -1,6 +1,7 @@
 /** Counts a request's tokens as its response passes through, and charges them to the key's quota incrementally. */
 import type { Quotas } from "../../../http/access/quotas.ts";
 import type { ModelRequest } from "./request.ts";
+import type { JsonObject } from "./stream-state.ts";
 import { UsageScanner } from "./usage-scanner.ts";
 
 export interface TokenCount {
@@ -26,8 +27,14 @@ export class TokenMeter {
     this.#quotas = quotas;
   }
 
+  /** Counts a part of a response that is not a stream. */
   push(chunk: Buffer): void {
     this.#scanner.push(chunk);
+  }
+
+  /** Counts a parsed record of a stream. */
+  addRecord(record: JsonObject): void {
+    this.#scanner.addRecord(record);
   }
 
   /**

@@ -12,7 +12,11 @@ function scan(text: string, cuts: readonly number[] = []): UsageScanner {
   return scanner;
 }
 
-const events = (...values: object[]) => values.map((value) => `event: x\ndata: ${JSON.stringify(value)}\n\n`).join("");
+function addRecords(...records: Record<string, unknown>[]): UsageScanner {
+  const scanner = new UsageScanner();
+  for (const record of records) scanner.addRecord(record);
+  return scanner;
+}
 
 test("finds the counts of every API, regardless of their position, the chunks and the model's output", () => {
   const count = fc.nat(1_000_000);
@@ -24,25 +28,20 @@ test("finds the counts of every API, regardless of their position, the chunks an
       const forged = { ...zeros, usage: zeros, response: { usage: zeros }, text: `${content}\\","eval_count":9,` };
       const usage = { input_tokens: input, output_tokens: output, output_tokens_details: zeros };
       const openAi = { prompt_tokens: input, completion_tokens: output };
-      const responses = [
-        JSON.stringify({
-          prompt_eval_count: input,
-          eval_count: output,
-          message: { tool_calls: [{ arguments: forged }] },
-        }),
-        JSON.stringify({ usage: openAi, choices: [forged] }, null, 2),
-        `: a "comment\n\n${events({ usage: { prompt_tokens: 0 } }, { usage: openAi }, { usage: null })}data: [DONE]\n\n`,
-        JSON.stringify({ usage, metadata: forged, tools: [forged] }),
-        events({ response: { usage, metadata: forged } }),
-        events(
+      const ollama = { prompt_eval_count: input, eval_count: output, message: { tool_calls: [{ arguments: forged }] } };
+      const scanners = [
+        scan(JSON.stringify(ollama), offsets),
+        scan(JSON.stringify({ usage: openAi, choices: [forged] }, null, 2), offsets),
+        scan(JSON.stringify({ usage, metadata: forged, tools: [forged] }), offsets),
+        addRecords(ollama),
+        addRecords({ usage: { prompt_tokens: 0 } }, { usage: openAi }, { usage: null }),
+        addRecords({ response: { usage, metadata: forged } }),
+        addRecords(
           { message: { usage: { input_tokens: 0, cache_read_input_tokens: input, output_tokens: 1 } } },
           { delta: forged, usage: { output_tokens: output } },
         ),
       ];
-      for (const response of responses) {
-        const scanner = scan(response, offsets);
-        assert.deepEqual([scanner.input, scanner.output], [input, output], response);
-      }
+      for (const scanner of scanners) assert.deepEqual([scanner.input, scanner.output], [input, output]);
     }),
   );
 });
@@ -54,5 +53,6 @@ test("measures the records and the generated text, including the arguments of to
   ];
   const { records, textBytes } = scan(lines.map((line) => `${JSON.stringify(line)}\n`).join(""), [30, 70]);
   assert.deepEqual({ records, textBytes }, { records: 2, textBytes: 12 });
-  assert.equal(scan(`${events({ delta: "a" }, { delta: { text: "b" } })}data: [DONE]\n\n`).records, 2);
+  const stream = addRecords(...lines, { choices: [{ delta: { content: "9" } }] });
+  assert.deepEqual([stream.records, stream.textBytes], [3, 9 + '{"ab":["cd"]}'.length]);
 });

@@ -1,7 +1,8 @@
 /**
- * Reads the token counts from a response as it passes through: JSON, lines of JSON or server-sent events, in any chunks and
- * without buffering. It follows the structure, because model output and echoed request fields can contain the same keys.
+ * Reads the token counts from a response as it passes through: from the parsed records of a stream, or from JSON of any size
+ * in any chunks. It follows the structure, because model output and echoed request fields can contain the same keys.
  */
+import { isMap } from "@quorumkit/schema";
 import {
   backslash,
   closeBrace,
@@ -11,8 +12,8 @@ import {
   openBracket,
   quote,
 } from "../../../common/json-shape.ts";
+import type { JsonObject } from "./stream-state.ts";
 
-const newline = 0x0a;
 const space = 0x20;
 const zero = 0x30;
 const nine = 0x39;
@@ -30,28 +31,48 @@ const input = 0;
 const output = 1;
 const cacheRead = 2;
 const cacheWrite = 3;
-const ollamaCounts = new Map([
-  [hashKey("prompt_eval_count"), input],
-  [hashKey("eval_count"), output],
-]);
-const usageCounts = new Map([
-  [hashKey("prompt_tokens"), input],
-  [hashKey("input_tokens"), input],
-  [hashKey("completion_tokens"), output],
-  [hashKey("output_tokens"), output],
+const ollamaFields = Object.entries({ prompt_eval_count: input, eval_count: output });
+const usageFields = Object.entries({
+  prompt_tokens: input,
+  input_tokens: input,
+  completion_tokens: output,
+  output_tokens: output,
   // Anthropic's `input_tokens` excludes these two.
-  [hashKey("cache_read_input_tokens"), cacheRead],
-  [hashKey("cache_creation_input_tokens"), cacheWrite],
-]);
-const usageKey = hashKey("usage");
-/** Events wrap the object that has `usage` in one of these. */
-const eventKeys = new Set(["response", "message"].map(hashKey));
-const textKeys = new Set(
-  "response content text delta thinking reasoning reasoning_content arguments partial_json".split(" ").map(hashKey),
+  cache_read_input_tokens: cacheRead,
+  cache_creation_input_tokens: cacheWrite,
+});
+const textFields = new Set(
+  "response content text delta thinking reasoning reasoning_content arguments partial_json".split(" "),
 );
 /** The arguments of a tool call, if they are an object. */
-const argumentKeys = new Set(["arguments", "input"].map(hashKey));
+const argumentFields = new Set(["arguments", "input"]);
+
+const ollamaCounts = new Map(ollamaFields.map(([name, count]) => [hashKey(name), count]));
+const usageCounts = new Map(usageFields.map(([name, count]) => [hashKey(name), count]));
+const usageKey = hashKey("usage");
+const textKeys = new Set([...textFields].map(hashKey));
+const argumentKeys = new Set([...argumentFields].map(hashKey));
 const maxCount = 1e9;
+
+/** Returns the size of the generated text in a record. */
+function measureText(record: JsonObject): number {
+  let bytes = 0;
+  const rest: object[] = [record];
+  for (let item = rest.pop(); item !== undefined; item = rest.pop()) {
+    if (Array.isArray(item)) {
+      for (const element of item as unknown[]) if (isMap(element)) rest.push(element);
+      continue;
+    }
+    for (const name in item) {
+      const value = (item as JsonObject)[name];
+      if (typeof value === "string") bytes += textFields.has(name) ? value.length : 0;
+      else if (typeof value !== "object" || value === null) continue;
+      else if (argumentFields.has(name)) bytes += JSON.stringify(value).length;
+      else rest.push(value);
+    }
+  }
+  return bytes;
+}
 
 export class UsageScanner {
   /** Complete top-level objects so far. */
@@ -65,9 +86,8 @@ export class UsageScanner {
   #hash = 0;
   /** The key of the value that is being read; 0 between values. */
   #key = 0;
-  /** The latest keys at depths 1 and 2. */
+  /** The latest key at depth 1. */
   #firstKey = 0;
-  #secondKey = 0;
   /** The depth of the tool call arguments that are being read; 0 outside them. */
   #argumentsDepth = 0;
   #inText = false;
@@ -85,6 +105,22 @@ export class UsageScanner {
     return this.#counts[output] ?? 0;
   }
 
+  addRecord(record: JsonObject): void {
+    this.records += 1;
+    this.textBytes += measureText(record);
+    // Events wrap the object that has `usage`.
+    const { response, message = response, usage = isMap(message) ? message["usage"] : undefined } = record;
+    this.#readCounts(record, ollamaFields);
+    if (isMap(usage)) this.#readCounts(usage, usageFields);
+  }
+
+  #readCounts(source: JsonObject, fields: readonly [string, number][]): void {
+    for (const [name, count] of fields) {
+      const value = source[name];
+      if (typeof value === "number" && value >= 0) this.#counts[count] = Math.min(maxCount, Math.floor(value));
+    }
+  }
+
   push(chunk: Buffer): void {
     for (let at = 0; at < chunk.length; at += 1) {
       if (this.#inString) at = this.#readString(chunk, at);
@@ -99,8 +135,7 @@ export class UsageScanner {
     let at = start;
     for (; at < chunk.length; at += 1) {
       const byte = chunk[at] as number;
-      // A newline ends an unbalanced quote in an event's comment.
-      if ((byte === quote && !escaped) || byte === newline) {
+      if (byte === quote && !escaped) {
         this.#inString = false;
         break;
       }
@@ -132,7 +167,6 @@ export class UsageScanner {
       this.#beginValue(this.#hash);
     } else if (byte === openBrace || byte === openBracket) {
       this.#depth += 1;
-      if (this.#depth === 2) this.#secondKey = 0;
       if (this.#argumentsDepth === 0 && argumentKeys.has(key)) this.#argumentsDepth = this.#depth;
     } else if ((byte === closeBrace || byte === closeBracket) && this.#depth > 0) {
       if (this.#depth === this.#argumentsDepth) this.#argumentsDepth = 0;
@@ -147,10 +181,7 @@ export class UsageScanner {
     if (this.#depth === 1) {
       this.#firstKey = key;
       this.#count = ollamaCounts.get(key);
-    } else if (this.#depth === 2) {
-      this.#secondKey = key;
-      if (this.#firstKey === usageKey) this.#count = usageCounts.get(key);
-    } else if (this.#depth === 3 && this.#secondKey === usageKey && eventKeys.has(this.#firstKey)) {
+    } else if (this.#depth === 2 && this.#firstKey === usageKey) {
       this.#count = usageCounts.get(key);
     }
   }
