@@ -5,7 +5,8 @@ import { test } from "node:test";
 import OpenAI from "openai";
 import { type ProfileName, profiles } from "../support/mock-ollama/profiles.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
-import { Gateway } from "./gateway.ts";
+import { until } from "../support/until.ts";
+import { Gateway, stateTimeout } from "./gateway.ts";
 
 const messages = [{ role: "user" as const, content: "hi" }];
 const reason = "The prompt has more than 4096 tokens.";
@@ -78,7 +79,10 @@ test("a backend's compatibility options apply without a restart", async (t) => {
   const strict = { name: "a", url: mock.url, stream_usage: false, output_limit_field: "max_completion_tokens" };
   await gateway.reconfigure({ backends: [strict], limits: { max_output_tokens: 5 } });
   const request = { model: "tiny", messages, stream: true };
-  assert.match(await (await gateway.send("/v1/chat/completions", request)).text(), /\[DONE\]/);
-  const seen = mock.recorder.received.findLast(({ path }) => path === "/v1/chat/completions");
-  assert.deepEqual(seen?.body, { ...request, max_completion_tokens: 5 });
+  const sent = await until("the options apply", stateTimeout, async () => {
+    assert.match(await (await gateway.send("/v1/chat/completions", request)).text(), /\[DONE\]/);
+    const seen = mock.recorder.received.findLast(({ path }) => path === "/v1/chat/completions");
+    return JSON.stringify(seen?.body).includes("stream_options") ? undefined : seen?.body;
+  });
+  assert.deepEqual(sent, { ...request, max_completion_tokens: 5 });
 });

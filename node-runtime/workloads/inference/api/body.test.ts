@@ -27,6 +27,22 @@ test("joins a chunked body, and rejects an oversized Content-Length without wait
   large.destroy();
 });
 
+test("large bodies arrive intact while they share buffers, directly and through another node", async (t) => {
+  const joinToken = "the-join-token-of-this-test-0123456789";
+  const server = await startStubBackend(t, json({ done: true }));
+  const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
+  const remote = backend({ url: server.url, via: "node", nodeUrl: owner.url, local: false });
+  const other = await startGateway(t, { nodeId: "node-2", joinToken, backends: [remote] });
+  for (const size of [1_000_000, 600_000, 270_000, 900_000]) {
+    const bodies = ["A", "B", "C", "D"].map((fill) =>
+      JSON.stringify({ model: "tiny", stream: false, images: [fill.repeat(size)] }),
+    );
+    await Promise.all(bodies.map((body, index) => post(index % 2 === 0 ? owner : other, "/api/generate", body)));
+    const seen = server.seen.splice(0).map(({ body }) => body);
+    assert.ok(seen.sort().join() === bodies.join(), `bodies of ${size} bytes`);
+  }
+});
+
 test("deep-payload: forwards an inference request unchanged, or rejects it if it is nested too deeply", async (t) => {
   const server = await startStubBackend(t, json({ done: true }));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });

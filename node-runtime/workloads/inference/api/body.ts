@@ -9,6 +9,7 @@ import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth, checkShape } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { TimeoutSweeper, TimedRequest } from "../proxy/timeout-sweeper.ts";
+import { freeChunk, returnBuffer, takeBuffer } from "./body-memory.ts";
 import { scanJson } from "./json-scan.ts";
 
 /** A fully received body. */
@@ -17,8 +18,18 @@ export class ReceivedBody {
   /** From `performance.now()`. */
   readonly receivedAt = performance.now();
 
-  constructor(bytes: Buffer) {
+  #storage: Buffer | undefined;
+
+  /** @param storage the buffer from `takeBuffer`, if the body is large */
+  constructor(bytes: Buffer, storage?: Buffer) {
     this.bytes = bytes;
+    this.#storage = storage;
+  }
+
+  /** Lets a later request overwrite the bytes. Call it only if no backend can still be reading them. Idempotent. */
+  recycle(): void {
+    if (this.#storage !== undefined) returnBuffer(this.#storage);
+    this.#storage = undefined;
   }
 }
 
@@ -55,11 +66,12 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
       if (bytes > smallBytes)
         payload.removeAllListeners("data").removeListener("end", end).removeListener("error", settle);
       const received = buffer.length === bytes ? buffer : buffer.subarray(0, bytes);
+      const storage = bytes > smallBytes ? buffer : undefined;
       buffer = noBytes;
       const body =
         error ?? (request.headers["content-encoding"] === "zstd" ? decompress(received, maxBytes) : received);
       if (body instanceof Error) done(body);
-      else done(null, new ReceivedBody(body));
+      else done(null, new ReceivedBody(body, storage));
     };
     const end = (): void => {
       settle(null);
@@ -75,8 +87,9 @@ export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweep
         settle(tooLarge(maxBytes));
         return;
       }
-      buffer = bytes === 0 ? chunk : append(buffer, bytes, chunk, declared);
+      buffer = bytes === 0 && chunk.length <= smallBytes ? chunk : append(buffer, bytes, chunk, declared);
       bytes += chunk.length;
+      if (bytes > smallBytes) freeChunk(chunk);
     });
     payload.on("end", end);
     payload.on("error", settle);
@@ -106,8 +119,7 @@ const noBytes = Buffer.alloc(0);
 const smallBytes = 256 * 1024;
 
 /**
- * Appends each chunk as it arrives, because concatenating 20 MB at the end would block all other requests. Unwritten buffer
- * space uses no memory.
+ * Appends each chunk as it arrives, because concatenating 20 MB at the end would block all other requests.
  * @param maxBytes maximum size of the body
  */
 function append(buffer: Buffer, used: number, chunk: Buffer, maxBytes: number): Buffer {
@@ -115,7 +127,9 @@ function append(buffer: Buffer, used: number, chunk: Buffer, maxBytes: number): 
   const target =
     needed <= buffer.length
       ? buffer
-      : Buffer.allocUnsafe(needed > smallBytes ? maxBytes : Math.min(maxBytes, 2 * needed));
+      : needed > smallBytes
+        ? takeBuffer(maxBytes)
+        : Buffer.allocUnsafe(Math.min(maxBytes, smallBytes, 2 * needed));
   if (target !== buffer) buffer.copy(target, 0, 0, used);
   chunk.copy(target, used);
   return target;

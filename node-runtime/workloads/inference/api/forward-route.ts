@@ -115,7 +115,10 @@ function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: Fastify
       const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
       reply.send(inferenceProblem(code, `the model server ${backend.id} did not respond`));
     },
-    onFinished: (outcome) => slot?.release(outcome),
+    onFinished: (outcome) => {
+      slot?.release(outcome);
+      if (outcome.kind === "succeeded" && request.body instanceof ReceivedBody) request.body.recycle();
+    },
   });
   passthrough.start({ method, path, contentType, accept: request.headers.accept, body, requestId: id, model: "" });
 }

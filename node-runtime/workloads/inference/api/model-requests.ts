@@ -102,7 +102,8 @@ function parseRequest(
 ): ModelRequest {
   const { limits, affinity, aliases } = deps.settings();
   const { style, operation, limitField } = route;
-  const { bytes, receivedAt } = requireBody(request.body);
+  const body = requireBody(request.body);
+  const { bytes, receivedAt } = body;
   const { fields } = form ?? parseBody(request.body);
   checkFields(fields, route.table);
   const name = requireModel(fields);
@@ -155,6 +156,9 @@ function parseRequest(
         : sentLimits;
       if (model !== name) return setMembers(bytes, { ...changes, model });
       return changes === noChanges ? bytes : setMembers(bytes, changes);
+    },
+    recycleBody: () => {
+      body.recycle();
     },
     hidesUsage,
     unloads: style === ollamaStyle && operation !== "embed" && isUnloadRequest(fields),

@@ -184,6 +184,8 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     const first = this.#request.stream && this.#firstByteAt !== undefined ? this.#firstByteAt - attempt.sentAt : null;
     attempt.release(attempt.status === 200 ? { kind: "succeeded", firstTokenMilliseconds: first } : neutral);
     this.#finish(attempt.status, true);
+    // A backend may reject a request before it has read the body.
+    if (attempt.status === 200 && this.#attempts === 1) this.#request.recycleBody();
   }
 
   onFailed(attempt: PlacedAttempt, error: Error): void {

@@ -31,6 +31,8 @@ export interface ModelRequest extends Runner {
    * @param aliasModel one of `aliasModels`; the first by default
    */
   bodyFor: (backend: Backend, aliasModel?: string) => Buffer | readonly Buffer[];
+  /** Releases the memory of the body, once no backend can still be reading it. */
+  recycleBody: () => void;
   /** Whether the gateway requests `usage` in the stream of a backend and the client did not. */
   hidesUsage: (backend: Backend) => boolean;
   /** Whether it only unloads the model. */
