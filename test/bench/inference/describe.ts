@@ -49,8 +49,8 @@ export function describeInference(report: InferenceReport): string {
     "",
     "closed loop of 64 clients, and resident memory (MB):",
     table(
-      ["", "req/s", "busy", "req/core-s", "RSS start", "RSS after", "with p2p"],
-      measured.flatMap(({ name, capacity, rss }) =>
+      ["", "req/s", "busy", "req/core-s", "streams/core-s", "RSS start", "RSS after", "with p2p"],
+      measured.flatMap(({ name, capacity, streamCapacity, rss }) =>
         capacity === null || rss === null
           ? []
           : [
@@ -59,6 +59,7 @@ export function describeInference(report: InferenceReport): string {
                 capacity.perSecond,
                 `${Math.round(capacity.busy * 100)} %`,
                 capacity.perCoreSecond,
+                streamCapacity?.perCoreSecond ?? "",
                 rss.start,
                 rss.after,
                 rss.withP2p ?? "",
@@ -144,6 +145,11 @@ function verdict(measured: readonly TargetReport[]): string[] {
   const litellm = ratio(find("litellm"));
   if (litellm !== undefined)
     lines.push(`quorumkit does ${litellm}x LiteLLM for each core (aim >= ${aims.litellmRatio}x)`);
+  const [ownDelay, nginxDelay] = [own, find("nginx")].map((target) => target?.besidePictures[0]?.added?.latency.p99);
+  if (ownDelay !== undefined && nginxDelay !== undefined)
+    lines.push(
+      `beside pictures, quorumkit adds p99 ${ownDelay} ms, nginx ${nginxDelay} ms (aim <= ${aims.imageRatio}x)`,
+    );
   return lines;
 }
 

@@ -13,7 +13,7 @@ import { measurePlacement } from "./placement.ts";
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
 /** Targets; the latencies apply at {@link aimedRate}. */
-export const aims = { p50: 1, p99: 5, rssMegabytes: 160, nginxRatio: 0.5, litellmRatio: 10 } as const;
+export const aims = { p50: 1, p99: 5, rssMegabytes: 160, nginxRatio: 0.5, litellmRatio: 10, imageRatio: 2 } as const;
 export const aimedRate = 1_000;
 
 const rates = [100, 300, 1_000, 2_000] as const;
@@ -57,6 +57,8 @@ export interface TargetReport {
     /** The proxy's utilization of its core. If well below 1, the load generator limited `perSecond`. */
     busy: number;
   } | null;
+  /** The same for streams, whose tokens the model server sends at once. */
+  streamCapacity: TargetReport["capacity"];
   /** One of two model servers is killed halfway through. */
   failure: { whole: LoadResult; streams: LoadResult } | null;
   /** Megabytes, including child processes. */
@@ -122,6 +124,7 @@ async function measureTarget(name: TargetName, conditions: Conditions): Promise<
     streams: [],
     besidePictures: [],
     capacity: null,
+    streamCapacity: null,
     failure: null,
     rss: null,
   };
@@ -132,10 +135,12 @@ async function measureTarget(name: TargetName, conditions: Conditions): Promise<
       const start = await readTargetRss(target);
       await warmUp(pins, target, name === "quorumkit" ? warmSeconds : seconds);
       report.whole = await measureAtRates(rates, direct?.whole, conditions, { target, stream: false });
-      report.capacity = await medianRound(
-        () => measureCapacity(pins, target, seconds),
-        (capacity) => capacity?.perCoreSecond ?? 0,
-      );
+      for (const stream of [false, true]) {
+        report[stream ? "streamCapacity" : "capacity"] = await medianRound(
+          () => measureCapacity(conditions, target, stream),
+          (capacity) => capacity?.perCoreSecond ?? 0,
+        );
+      }
       await mock.set({ stamps: true, tokens, tokensPerSecond });
       report.streams = await measureAtRates(streamRates, direct?.streams, conditions, { target, stream: true });
       report.rss = start === null ? null : { start, after: (await readTargetRss(target)) ?? 0, withP2p: null };
@@ -211,14 +216,18 @@ function computeOverhead(baseline: LoadResult, result: LoadResult): NonNullable<
   };
 }
 
-async function measureCapacity(pins: Pinning, target: Target, seconds: number): Promise<TargetReport["capacity"]> {
+async function measureCapacity(
+  { pins, seconds }: Conditions,
+  target: Target,
+  stream: boolean,
+): Promise<TargetReport["capacity"]> {
   const { pid, ports } = target;
   if (pid === undefined) return null;
   const before = await cpuSeconds(pid);
   const began = performance.now();
   const { answered: responded, perSecond } = await load(pins, {
     ports,
-    stream: false,
+    stream,
     seconds,
     warm: 0,
     loop: { kind: "closed", clients },
