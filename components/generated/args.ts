@@ -1313,6 +1313,8 @@ export interface InferenceArgs {
   requestTimeout?: Input<string>;
   /** Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects. Impact: if lowered, locks out clients whose requests take longer. Default: "6m". Range: 1s to 1h. Apply mode: hot. */
   firstTokenTimeout?: Input<string>;
+  /** How long an event stream may be silent before the gateway sends a keep-alive comment. After the first comment, the status is 200 and a failure is an error event. `0s` disables the comments. Default: "15s". Range: 0s to 1h. Apply mode: hot. */
+  streamHeartbeat?: Input<string>;
   /** How long the model servers that quorumkit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE). A request can override it. Default: "5m". Range: 0s to 24h. Apply mode: rolling. */
   keepAlive?: Input<string>;
   /** Models that are kept loaded on every model server that has them. Default: []. Apply mode: hot. */
@@ -1345,6 +1347,10 @@ export interface InferenceBackendsItemArgs {
   weight?: Input<number>;
   /** Maximum number of concurrent requests to the model server. Set it to the server's OLLAMA_NUM_PARALLEL, because Ollama silently queues any excess. Default: 2. Range: 1 to 1000. Unit: requests. Apply mode: hot. */
   maxConcurrent?: Input<number>;
+  /** Whether the gateway adds `stream_options` to get the token counts of OpenAI's streams. Defaults to true. If false, tokens may be estimated. Apply mode: hot. */
+  streamUsage?: Input<boolean>;
+  /** Field that carries the output limit of a chat. Use `max_tokens` if the server ignores `max_completion_tokens` (the default for Ollama), and `max_completion_tokens` if it rejects `max_tokens`. With `none`, no limit is added to any request. If unset, the client's field is kept, or `max_tokens` is added. Impact: if set to `none`, weakens the output limit for requests that name none. Apply mode: hot. */
+  outputLimitField?: Input<"max_tokens" | "max_completion_tokens" | "none">;
   /** Whether an Ollama should run its models entirely on a GPU. If it should and does not, it is reported. By default, it should once it has used a GPU. This does not affect routing. Apply mode: hot. */
   gpu?: Input<boolean>;
   /** Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry. Apply mode: hot. */
