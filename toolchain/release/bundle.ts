@@ -23,7 +23,7 @@ const entries = {
   "p2p/worker/worker.ts": "p2p/worker/worker.js",
   "http/access/password-worker.ts": "http/access/password-worker.js",
   "backup/repository/passphrase-worker.ts": "backup/repository/passphrase-worker.js",
-  "workloads/artifacts/blocks/verify-worker.ts": "workloads/artifacts/blocks/verify-worker.js",
+  "workloads/artifacts/blocks/worker.ts": "workloads/artifacts/blocks/worker.js",
   "workloads/vectors/local-index/worker.ts": "workloads/vectors/local-index/worker.js",
   "workloads/vectors/input/parse-worker.ts": "workloads/vectors/input/parse-worker.js",
 } as const;

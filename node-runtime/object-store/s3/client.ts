@@ -136,15 +136,18 @@ function createS3Client(storage: BucketStorage): S3Client {
       throwOnRequestTimeout: true,
     },
   });
-  client.middlewareStack.add((next, { commandName = "" }) => (args) => {
-    const name = `S3/${commandName.replace(/Command$/, "")}`;
-    const attributes = { "rpc.system.name": "aws-api", "rpc.method": name, "aws.s3.bucket": storage.bucket };
-    return traceCall(
-      () => ({ name, attributes }),
-      () => next(args),
-    );
-  });
+  client.middlewareStack.add(
+    (next, { commandName = "" }) =>
+      (args) =>
+        traceS3Call(storage.bucket, commandName.replace(/Command$/, ""), () => next(args)),
+  );
   return client;
+}
+
+export function traceS3Call<Result>(bucket: string, operation: string, call: () => Promise<Result>): Promise<Result> {
+  const name = `S3/${operation}`;
+  const attributes = { "rpc.system.name": "aws-api", "rpc.method": name, "aws.s3.bucket": bucket };
+  return traceCall(() => ({ name, attributes }), call);
 }
 
 /**

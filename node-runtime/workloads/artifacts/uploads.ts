@@ -3,7 +3,7 @@
  * rewriting its record, which makes all later commits of an earlier request fail. If two requests race for the claim, the
  * one that arrived later wins, because the other one's client has usually given up.
  */
-import { createHash, type Hash } from "node:crypto";
+import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { ApiProblem } from "../../http/problem.ts";
 import { getPrefixEnd } from "../../store/keys.ts";
@@ -11,6 +11,7 @@ import type { Operation } from "../../store/store.ts";
 import type { ArtifactContext } from "./context.ts";
 import type { Admission } from "./admission.ts";
 import { type BlockRef, classOf, encodeBlockList, idPattern, listBlocks } from "./blocks/block.ts";
+import { RunningDigest } from "./blocks/hashing.ts";
 import { BlockWriter } from "./blocks/writer.ts";
 import { type BlobRef, readBlockList } from "./content.ts";
 import { type Algorithm, algorithmOf } from "./input/names.ts";
@@ -63,8 +64,7 @@ export interface Body {
 /** A hash cannot be serialized. A node that lacks the running one reads the upload again when it is completed. */
 interface RunningHash {
   readonly revision: number;
-  readonly algorithm: Algorithm;
-  readonly hash: Hash;
+  readonly digest: RunningDigest;
 }
 
 const checkpointMilliseconds = 5_000;
@@ -283,7 +283,7 @@ export class Uploads {
     quota.grow(upload.size + (body.length ?? 0));
     const running = this.#takeHash(upload, options.algorithm);
     if (!upload.isClaimed) await this.#update(upload, upload.size, [removeListsFrom(upload)]);
-    const writer = new BlockWriter(upload.id, blocks, settings().blockSize);
+    const writer = new BlockWriter(upload.id, blocks, settings().blockSize, running);
     const interval = Math.min(checkpointMilliseconds, settings().collection.uploadTtl / 4);
     const start = upload.size;
     let received = start;
@@ -309,7 +309,6 @@ export class Uploads {
           admission.checkSize((received += chunk.length));
           if (body.length === undefined) quota.grow(received);
           metrics.transferred.upload.inc(chunk.length);
-          running?.hash.update(chunk);
           const reported = writer.stored.length;
           await writer.write(chunk);
           for (const block of writer.stored.slice(reported)) body.onStored?.(block);
@@ -326,14 +325,13 @@ export class Uploads {
         );
       }
       await writer.flush();
-      if (start === 0 && received > 0 && running !== undefined && !keepsPartial) {
-        upload.first = { size: received, digest: `${running.algorithm}:${running.hash.copy().digest("hex")}` };
-      }
+      const firstDigest = start === 0 && received > 0 && !keepsPartial ? await running?.read() : undefined;
+      if (firstDigest !== undefined) upload.first = { size: received, digest: firstDigest };
       await checkpoint(true);
     } finally {
       await writer.close();
     }
-    if (running !== undefined) this.#hashes.set(upload.id, { ...running, revision: upload.revision });
+    if (running !== undefined) this.#hashes.set(upload.id, { digest: running, revision: upload.revision });
     if (interruption !== undefined) throw interruption;
   }
 
@@ -362,17 +360,17 @@ export class Uploads {
   }
 
   /** Returns a private hash of the upload's bytes so far, if this node has one. */
-  #takeHash({ id, size, revision }: Upload, algorithm: Algorithm): Omit<RunningHash, "revision"> | undefined {
-    if (size === 0) return { algorithm, hash: createHash(algorithm) };
+  #takeHash({ id, size, revision }: Upload, algorithm: Algorithm): RunningDigest | undefined {
+    if (size === 0) return new RunningDigest(algorithm);
     const running = this.#hashes.get(id);
-    return running?.revision === revision ? { algorithm: running.algorithm, hash: running.hash.copy() } : undefined;
+    return running?.revision === revision ? running.digest.copy() : undefined;
   }
 
   async #computeDigest(upload: Upload, algorithm: Algorithm): Promise<string> {
     const running = this.#takeHash(upload, algorithm);
-    if (running?.algorithm === algorithm) return `${algorithm}:${running.hash.digest("hex")}`;
+    const known = running?.algorithm === algorithm ? await running.read() : undefined;
     const { store, content } = this.#deps;
-    return digestOf(content.readStored(store, upload.id, upload.size), algorithm);
+    return known ?? digestOf(content.readStored(store, upload.id, upload.size), algorithm);
   }
 
   /** Whether an existing blob is as durable as a new upload would be. It is not if another cluster may delete it. */

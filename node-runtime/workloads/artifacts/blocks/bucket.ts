@@ -3,15 +3,17 @@ import { dirname } from "node:path/posix";
 import { GetObjectCommand, HeadObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { ApiProblem } from "../../../http/problem.ts";
 import type { StoreOwner } from "../../../object-store/object-store.ts";
-import { bodyWithMd5, BucketClient } from "../../../object-store/s3/client.ts";
+import { bodyWithMd5, BucketClient, traceS3Call } from "../../../object-store/s3/client.ts";
 import { isMissing } from "../../../object-store/s3/errors.ts";
+import { ReadSigner } from "../../../object-store/s3/read-signer.ts";
 import type { ArtifactMetrics } from "../metrics.ts";
 import { artifactProblem, contentLost, hasCode, storageUnavailable } from "../problems.ts";
 import type { ArtifactSettings } from "../settings.ts";
 import { type BlockLookup, type BlockRef, type BlockStorage, folderOf, markerName, pathOf } from "./block.ts";
 import { collect } from "./peers.ts";
 import { recycle } from "./pool.ts";
-import { verifyBlock } from "./verify.ts";
+import { minOffloadedBytes } from "./threads.ts";
+import { downloadBlock, verifyBlock } from "./verify.ts";
 
 const owner: StoreOwner = {
   name: "artifact",
@@ -32,37 +34,49 @@ const ownerObject = "owner";
 
 export class Bucket implements BlockStorage {
   readonly #client: BucketClient;
+  readonly #signer: ReadSigner;
   readonly #metrics: Pick<ArtifactMetrics, "blockReads" | "corrupted"> | undefined;
 
   constructor(options: ArtifactSettings["storage"]["s3"], metrics?: ArtifactMetrics) {
     const { bucket = "", prefix } = options;
     this.#client = new BucketClient(owner, { ...options, bucket, verifiesReads: false }, `${prefix}blocks`);
+    this.#signer = new ReadSigner(this.#client);
     this.#metrics = metrics;
   }
 
   read(block: BlockRef): Promise<Buffer> {
     const path = pathOf(block);
     return this.#client.run(`reading ${path}`, async () => {
-      for (let attempt = 1; ; attempt += 1) {
-        const location = `${this.#client.description}/${path}`;
-        const { Body } = await this.#client.s3
-          .send(new GetObjectCommand(this.#client.address(path)))
-          .catch((error: unknown) => {
-            throw isMissing(error) ? contentLost(`${location} is missing`) : error;
-          });
-        const received = await collect(Body as AsyncIterable<Buffer>, block.size).catch((error: unknown) => {
-          if (attempt === readAttempts) throw error;
-        });
-        const bytes = received && (await verifyBlock(block, received));
-        if (bytes !== undefined) {
-          this.#metrics?.blockReads.bucket.inc();
-          return bytes;
-        }
-        if (attempt < readAttempts) continue;
-        this.#metrics?.corrupted.inc();
-        throw contentLost(`${location} is corrupted`);
-      }
+      const bytes = (await this.#readDirectly(block)) ?? (await this.#readWithSdk(block));
+      this.#metrics?.blockReads.bucket.inc();
+      return bytes;
     });
+  }
+
+  /** Undefined unless a large block arrives intact at once. The SDK then retries, and classifies the error. */
+  async #readDirectly(block: BlockRef): Promise<Buffer | undefined> {
+    const request = block.size < minOffloadedBytes ? undefined : await this.#signer.sign(pathOf(block));
+    if (request === undefined) return undefined;
+    return traceS3Call(this.#client.bucket, "GetObject", () => downloadBlock(block, request)).catch(() => undefined);
+  }
+
+  async #readWithSdk(block: BlockRef): Promise<Buffer> {
+    const path = pathOf(block);
+    const location = `${this.#client.description}/${path}`;
+    for (let attempt = 1; attempt <= readAttempts; attempt += 1) {
+      const { Body } = await this.#client.s3
+        .send(new GetObjectCommand(this.#client.address(path)))
+        .catch((error: unknown) => {
+          throw isMissing(error) ? contentLost(`${location} is missing`) : error;
+        });
+      const received = await collect(Body as AsyncIterable<Buffer>, block.size).catch((error: unknown) => {
+        if (attempt === readAttempts) throw error;
+      });
+      const bytes = received && (await verifyBlock(block, received));
+      if (bytes !== undefined) return bytes;
+    }
+    this.#metrics?.corrupted.inc();
+    throw contentLost(`${location} is corrupted`);
   }
 
   async write(block: BlockRef, bytes: Buffer): Promise<void> {

@@ -1,6 +1,7 @@
 /** Cuts a stream into blocks and stores them, while the next ones are still arriving. */
-import { type BlockRef, computeMac, hashBlock } from "./block.ts";
+import type { BlockRef } from "./block.ts";
 import type { Blocks } from "./blocks.ts";
+import { hashNewBlock, type RunningDigest } from "./hashing.ts";
 import { allocate, maxUnpooledBytes, recycle } from "./pool.ts";
 
 /** While all uploads together buffer more than this, each uses small blocks and one write at a time. */
@@ -15,6 +16,7 @@ export class BlockWriter {
   readonly #id: string;
   readonly #blocks: Pick<Blocks, "write">;
   readonly #blockSize: number;
+  readonly #digest: RunningDigest | undefined;
   /** The incomplete block is its first `#length` bytes. */
   #buffer: Buffer = empty;
   #length = 0;
@@ -23,10 +25,12 @@ export class BlockWriter {
   /** The blocks that are durable, in order. The caller removes those that it has recorded. */
   readonly stored: Required<BlockRef>[] = [];
 
-  constructor(id: string, blocks: Pick<Blocks, "write">, blockSize: number) {
+  /** @param digest has all written bytes after {@link flush} */
+  constructor(id: string, blocks: Pick<Blocks, "write">, blockSize: number, digest?: RunningDigest) {
     this.#id = id;
     this.#blocks = blocks;
     this.#blockSize = blockSize;
+    this.#digest = digest;
   }
 
   /** @throws the error of an earlier write */
@@ -68,17 +72,19 @@ export class BlockWriter {
   }
 
   #startWrite(): void {
-    const bytes = this.#buffer.subarray(0, this.#length);
+    const size = this.#length;
+    const bytes = this.#buffer.subarray(0, size);
     this.#buffer = empty;
     this.#length = 0;
-    const write = this.#store(bytes).finally(() => (bufferedByAll -= bytes.length));
+    const write = this.#store(bytes).finally(() => (bufferedByAll -= size));
     // The error is thrown when it is this block's turn.
     write.catch(() => undefined);
     this.#writes.push(write);
   }
 
-  async #store(bytes: Buffer): Promise<Required<BlockRef>> {
-    const block = { id: this.#id, hash: await hashBlock(bytes), size: bytes.length, mac: computeMac(bytes) };
+  async #store(content: Buffer): Promise<Required<BlockRef>> {
+    const { bytes, hash, mac } = await hashNewBlock(content, this.#digest);
+    const block = { id: this.#id, hash, size: bytes.length, mac };
     await this.#blocks.write(block, bytes, { skipsEqual: true });
     return block;
   }
