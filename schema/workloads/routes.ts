@@ -28,6 +28,8 @@ export interface RouteClass {
   rateLimit?: "exempt" | "delayed";
   /** Which directions are not buffered. Streams are left out of the load balancer's latency histogram. */
   streaming?: "response" | "both";
+  /** Whether responses are large enough to pay for a larger buffer. It needs `pool` and `streaming`. */
+  largeResponses?: true;
   /** The idle timeout while sending or reading. Default: `load_balancer.timeouts.send` and `read`. */
   timeout?: (spec: ClusterSpec) => string;
   /** Replaces `load_balancer.max_body_size`. */

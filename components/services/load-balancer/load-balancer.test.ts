@@ -63,6 +63,16 @@ test("the memory limit covers the in-memory directories", () => {
   assert.equal(service.limits.memory, `${384 + Math.ceil(8_000 / 12) + 8 + 64 + 1_040}Mi`);
 });
 
+test("only downloads have a large buffer, and the memory limit covers one for each transfer", () => {
+  const createMaif = (transfers: number): ClusterSpec => createSpec({ connections: { transfers } }, { system: "maif" });
+  const getLimit = (transfers: number): number =>
+    parseInt(planLoadBalancer(createMaif(transfers), nodes).limits.memory ?? "");
+  assert.equal(getLimit(2_400) - getLimit(1_200), 1_200 / 12 + 1_200 / 4);
+  const locations = nginxConfig(createMaif(1_200), nodes).split("location ");
+  const large = locations.filter((location) => location.includes("proxy_buffer_size 256k;"));
+  assert.deepEqual(new Set(large.map((location) => location.split(" ")[0])), new Set(["@download"]));
+});
+
 test("the checksum changes only for settings that cannot be reloaded", () => {
   const before = planLoadBalancer(createSpec(), nodes).checksum;
   assert.equal(planLoadBalancer(createSpec({ strategy: "round_robin" }), nodes).checksum, before);

@@ -5,7 +5,8 @@ import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory as imageConfigDirectory, nodeAccount } from "../../resources/containers.ts";
-import { countLongLivedRequests, countOpenFiles } from "./pools.ts";
+import { largeBufferKibibytes } from "./proxying.ts";
+import { countLargeResponses, countLongLivedRequests, countOpenFiles } from "./pools.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
 import { type WebUi, webUiUsers } from "./web-uis.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
@@ -113,7 +114,8 @@ export function planLoadBalancer(
   const { loadBalancer } = spec;
   const reload: ServiceReload = watches ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
   const temporary = temporaryDirectories(spec, layout);
-  const requestMebibytes = Math.ceil(countLongLivedRequests(spec) / requestsPerMebibyte);
+  const bufferMebibytes = (countLargeResponses(spec) * largeBufferKibibytes) / 1024;
+  const requestMebibytes = Math.ceil(countLongLivedRequests(spec) / requestsPerMebibyte + bufferMebibytes);
   const { tracing } = spec.monitoring;
   const secrecy = tracing.enabled && tracing.headers !== undefined ? { secret: true } : {};
   const service = {

@@ -7,6 +7,7 @@ import { cacheLines, limitLines } from "./limits.ts";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { errorPages, problemLocations } from "./problems.ts";
 import {
+  largeBuffers,
   responseHeaders,
   proxiedHeaders,
   neverRetry,
@@ -100,7 +101,7 @@ function bodyLimitLocations(spec: ClusterSpec): string[] {
   );
 }
 
-function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: RouteClass): string[] {
+function classLines(spec: ClusterSpec, { retry, maxBody, streaming, largeResponses, timeout }: RouteClass): string[] {
   // `never` does not fall back to `@unsent`, which cannot resume a streamed body.
   const retries = {
     never: [neverRetry],
@@ -114,6 +115,7 @@ function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: R
     ...(streaming === "both" ? ["proxy_request_buffering off;"] : []),
     ...(timeout === undefined ? [] : idleTimeouts(timeout(spec))),
     ...(streaming === undefined ? [] : ["proxy_buffering off;"]),
+    ...(largeResponses ? largeBuffers : []),
   ];
 }
 

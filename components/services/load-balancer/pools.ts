@@ -31,6 +31,14 @@ export function countLongLivedRequests(spec: Spec): number {
   return [...listLongLivedPools(spec).keys()].reduce((sum, pool) => sum + spec.loadBalancer.connections[pool], 0);
 }
 
+/** Returns how many responses can have a large buffer at a time. */
+export function countLargeResponses({ system, loadBalancer }: Spec): number {
+  const pools = [...getRouteClasses(system).values()].flatMap(
+    ({ pool, largeResponses }) => (largeResponses && pool) ?? [],
+  );
+  return [...new Set(pools)].reduce((sum, pool) => sum + loadBalancer.connections[pool], 0);
+}
+
 /** A change replaces the container, so the usual values of the hot option `per_worker` do not affect it. */
 export function countOpenFiles(spec: Spec): number {
   return Math.max(16_384, 2 * spec.loadBalancer.connections.perWorker, 2 * countLongLivedRequests(spec) + 2_048);

@@ -32,6 +32,16 @@ export function proxyDefaults(spec: ClusterSpec, nodes: readonly BalancedNode[],
   ];
 }
 
+/** Each response holds one buffer of this size while it streams. */
+export const largeBufferKibibytes = 256;
+
+/** nginx uses only the first of these without buffering, but it checks that the others fit. */
+export const largeBuffers = [
+  `proxy_buffer_size ${largeBufferKibibytes}k;`,
+  `proxy_buffers 4 ${largeBufferKibibytes}k;`,
+  `proxy_busy_buffers_size ${largeBufferKibibytes}k;`,
+];
+
 /**
  * Returns the headers sent to the node. The load balancer is the outermost proxy, so it overwrites a client's forwarding
  * headers to prevent address spoofing. A location that sets its own headers must repeat these.

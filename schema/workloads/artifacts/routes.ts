@@ -50,7 +50,7 @@ export const routes: WorkloadRoutes = {
       // A second attempt would fail its own precondition, or find that its upload no longer exists.
       put: { ...write, pool: "transfers", retry: "never" },
       publish: { ...write, retry: "never" },
-      download: { ...pull, pool: "transfers" },
+      download: { ...pull, pool: "transfers", largeResponses: true },
       lookup: pull,
     },
     matches: [
