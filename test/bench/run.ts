@@ -10,6 +10,7 @@
  * - `--queues delayed,node,bullmq,pg-boss,cluster` and `--shapes single,chained,batch,latency,takeover`: the servers and loads of `tasks`.
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,million,scale-out,qdrant`: the data for `vectors`. The last four run only if selected.
+ * - `--parts pulls,filesystem,s3,tls,balancer,memory`: what `artifacts` measures.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10).
  * - `--program FILE`: another build of the node, such as an earlier release. `kubernetes` and `inference-soak` ignore it.
  */
@@ -22,7 +23,7 @@ import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import { ensureDebianPackages, ensureEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
 import { describeOverload, measureOverload } from "./overload/overload.ts";
-import { describeArtifacts, measureArtifacts } from "./artifacts/artifacts.ts";
+import { artifactPartNames, describeArtifacts, measureArtifacts } from "./artifacts/artifacts.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
 import { describeFaultTolerance, measureFaultTolerance } from "./fault-tolerance.ts";
 import { describeGrowth, measureGrowth } from "./growth.ts";
@@ -47,6 +48,7 @@ const { values } = parseArgs({
     queues: { type: "string", default: queueNames.join(",") },
     shapes: { type: "string", default: shapeNames.join(",") },
     datasets: { type: "string", default: "clustered,sentences,uniform" },
+    parts: { type: "string", default: artifactPartNames.join(",") },
     gibibytes: { type: "string", default: "10" },
     systems: { type: "string", default: "coordinator,grape,maif" },
     only: { type: "string" },
@@ -55,7 +57,10 @@ const { values } = parseArgs({
 });
 
 /** Returns the names that a comma-separated option selects. */
-function select<Name extends string>(option: "targets" | "queues" | "shapes", names: readonly Name[]): Name[] {
+function select<Name extends string>(
+  option: "targets" | "queues" | "shapes" | "parts",
+  names: readonly Name[],
+): Name[] {
   const wanted = values[option].split(",");
   const unknown = wanted.filter((name) => !names.some((known) => known === name));
   if (unknown.length > 0) throw new Error(`--${option}: ${unknown.join(", ")} is none of ${names.join(", ")}`);
@@ -114,7 +119,8 @@ if (values.only === undefined || values.only === "vectors") {
   if (!values.json) process.stdout.write(`${describeVectors(vectors)}\n`);
 }
 if (values.only === undefined || values.only === "artifacts") {
-  const artifacts = await measureArtifacts(seconds, Number(values.gibibytes), program);
+  const parts = select("parts", artifactPartNames);
+  const artifacts = await measureArtifacts(parts, seconds, Number(values.gibibytes), program);
   report["artifacts"] = artifacts;
   if (!values.json) process.stdout.write(`${describeArtifacts(artifacts)}\n`);
 }

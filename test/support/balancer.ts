@@ -6,7 +6,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import { balancerConfig, getRoleWeight } from "../../components/services/load-balancer/load-balancer.ts";
 import type { BalancerLayout } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
-import { type MemberSetup, nodeCommand } from "./running-cluster.ts";
+import { nodeCommand } from "./running-cluster.ts";
 import { startProgram, type RunningProgram } from "./prometheus.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
 import { temporaryFolder } from "./temporary.ts";
@@ -33,7 +33,7 @@ export interface RunningBalancer {
 export async function startBalancer(
   test: Pick<TestContext, "after">,
   spec: ClusterSpec,
-  members: readonly MemberSetup[],
+  members: readonly { id: string; ports: { api: number } }[],
   ports: BalancerPorts,
 ): Promise<RunningBalancer> {
   await ensureDebianPackages(["nginx"]);

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
+import type { CertificateFiles } from "./certificates.ts";
 import { freePorts } from "./ports.ts";
 import { ensureVersitygw } from "./toolchain.ts";
 import { until } from "./until.ts";
@@ -16,7 +17,7 @@ export interface Credentials {
 }
 
 export interface S3Server {
-  /** `http://<host>:<port>`. */
+  /** `http://<host>:<port>`, or `https` with a certificate. */
   readonly url: string;
   /** Credentials with full access. */
   readonly owner: Credentials;
@@ -45,6 +46,8 @@ export interface S3ServerOptions {
   versioning?: boolean;
   /** Keeps connections open, as S3 does. By default, versitygw closes each after one request. */
   keepAlive?: boolean;
+  /** Enables TLS. This process must trust the CA. */
+  tls?: CertificateFiles | undefined;
 }
 
 const startMilliseconds = 90_000;
@@ -60,6 +63,7 @@ export async function startS3Server({
   host = "127.0.0.1",
   versioning = false,
   keepAlive = false,
+  tls,
 }: S3ServerOptions = {}): Promise<S3Server> {
   const program = await ensureVersitygw();
   const own = await mkdtemp(join(tmpdir(), "quorumkit-buckets-"));
@@ -68,10 +72,11 @@ export async function startS3Server({
   for (const path of [buckets, iamDirectory]) await mkdir(path, { recursive: true });
   const [port = 0] = await freePorts(1);
   const address = `${host}:${port}`;
-  const url = `http://${address}`;
+  const url = `${tls === undefined ? "http" : "https"}://${address}`;
   const env = {
     PATH: process.env["PATH"] ?? "",
     HOME: own,
+    ...(tls && { SSL_CERT_FILE: tls.authority }),
     ROOT_ACCESS_KEY_ID: owner.accessKeyId,
     ROOT_SECRET_ACCESS_KEY: owner.secretAccessKey,
   };
@@ -80,6 +85,7 @@ export async function startS3Server({
   const backend = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
   const options = ["--port", address, "--iam-dir", iamDirectory, "--iam-cache-disable", "--health", "/health"];
   if (keepAlive) options.push("--keep-alive");
+  if (tls !== undefined) options.push("--cert", tls.certificate, "--key", tls.key);
   let text = "";
   const launch = (): { child: ChildProcess; exited: Promise<unknown> } => {
     const child = spawn(program, [...options, ...backend], { env, stdio: ["ignore", "pipe", "pipe"] });

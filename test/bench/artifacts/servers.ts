@@ -1,7 +1,9 @@
 /** Starts the servers that the artifacts benchmark compares. Each stops with the `resources` that it is given. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { stringify } from "yaml";
+import { type CertificateFiles, createTestCa, writeCertificate } from "../../support/certificates.ts";
 import { freePorts } from "../../support/ports.ts";
 import { createNodeSetup, spawnNode } from "../../support/running-cluster.ts";
 import { temporaryFolder } from "../../support/temporary.ts";
@@ -15,18 +17,45 @@ const bucket = "artifacts";
 export interface Server {
   url: string;
   pid: number;
+  /** The file of the CA that clients must trust. */
+  ca?: string | undefined;
+  /** The processes of the load balancer in front of it. */
+  proxyPids?: readonly number[];
+}
+
+interface ServerOptions {
+  s3?: S3Server | undefined;
+  /** For the server's own listener. Its CA is that of the bucket too. */
+  tls?: CertificateFiles | undefined;
+}
+
+/** Creates a certificate for all servers, and makes this process trust its CA. */
+export async function createCertificate(resources: AsyncDisposableStack): Promise<CertificateFiles> {
+  const ca = await createTestCa();
+  setDefaultCACertificates([...getCACertificates(), ca.certificate]);
+  return writeCertificate(ca, resources.use(temporaryFolder()).path, "bench", "127.0.0.1");
 }
 
 /** Starts a single node, on the filesystem or with its blocks in `s3`. */
-export async function startNode(resources: AsyncDisposableStack, program: string, s3?: S3Server): Promise<Server> {
-  const setup = await createNodeSetup({ system: "maif", artifacts: s3 === undefined ? {} : toS3Options(s3) });
+export async function startNode(
+  resources: AsyncDisposableStack,
+  program: string,
+  { s3, tls }: ServerOptions = {},
+): Promise<Server> {
+  const [tlsPort = 0] = await freePorts(1);
+  const api = tls && {
+    tls: { enabled: true, cert_file: tls.certificate, key_file: tls.key },
+    tls_port: tlsPort,
+    plain_http: "serve",
+  };
+  const setup = await createNodeSetup({ system: "maif", api, artifacts: s3 === undefined ? {} : toS3Options(s3) });
   resources.defer(setup.remove);
-  const node = await spawnNode({ ...setup, command: program });
+  const node = await spawnNode({ ...setup, command: program }, tls && { NODE_EXTRA_CA_CERTS: tls.authority });
   resources.defer(async () => {
     node.process.kill();
     await node.ended;
   });
-  return { url: setup.url, pid: node.process.pid ?? 0 };
+  return { url: tls ? `https://127.0.0.1:${tlsPort}` : setup.url, pid: node.process.pid ?? 0, ca: tls?.authority };
 }
 
 function toS3Options({ url, owner }: S3Server): object {
@@ -38,8 +67,8 @@ function toS3Options({ url, owner }: S3Server): object {
   };
 }
 
-export async function startBucket(resources: AsyncDisposableStack): Promise<S3Server> {
-  const s3 = await startS3Server({ keepAlive: true });
+export async function startBucket(resources: AsyncDisposableStack, tls?: CertificateFiles): Promise<S3Server> {
+  const s3 = await startS3Server({ keepAlive: true, tls });
   resources.defer(s3.stop);
   await s3.createBucket(bucket);
   return s3;
@@ -49,7 +78,7 @@ export async function startBucket(resources: AsyncDisposableStack): Promise<S3Se
 function toS3Driver({ url, owner }: S3Server): object {
   const credentials = { accesskey: owner.accessKeyId, secretkey: owner.secretAccessKey };
   // `skipverify` selects a transport that does not wait for `100 Continue`. With versitygw, each part would wait for a second.
-  const connection = { region: "us-east-1", regionendpoint: url, secure: false, skipverify: true };
+  const connection = { region: "us-east-1", regionendpoint: url, secure: url.startsWith("https:"), skipverify: true };
   return {
     s3: { bucket, rootdirectory: "/registry", ...connection, ...credentials },
     redirect: { disable: true },
@@ -57,7 +86,10 @@ function toS3Driver({ url, owner }: S3Server): object {
 }
 
 /** Starts Debian's docker-registry with the package's descriptor cache, but without authentication and request logs. */
-export async function startDockerRegistry(resources: AsyncDisposableStack, s3?: S3Server): Promise<Server> {
+export async function startDockerRegistry(
+  resources: AsyncDisposableStack,
+  { s3, tls }: ServerOptions = {},
+): Promise<Server> {
   await ensureDebianPackages(["docker-registry"]);
   const { path } = resources.use(temporaryFolder());
   const [port = 0] = await freePorts(1);
@@ -66,7 +98,11 @@ export async function startDockerRegistry(resources: AsyncDisposableStack, s3?: 
     version: 0.1,
     log: { level: "error", accesslog: { disabled: true } },
     storage: { ...driver, cache: { blobdescriptor: "inmemory" } },
-    http: { addr: `127.0.0.1:${port}` },
+    http: {
+      addr: `127.0.0.1:${port}`,
+      relativeurls: true,
+      ...(tls && { tls: { certificate: tls.certificate, key: tls.key } }),
+    },
   };
   await writeFile(join(path, "config.yml"), stringify(config));
   const registry = startProgram(["docker-registry", "serve", join(path, "config.yml")], {
@@ -74,7 +110,7 @@ export async function startDockerRegistry(resources: AsyncDisposableStack, s3?: 
     environment: { AWS_EC2_METADATA_DISABLED: "true" },
   });
   resources.defer(registry.stop);
-  const url = `http://127.0.0.1:${port}`;
+  const url = `${tls ? "https" : "http"}://127.0.0.1:${port}`;
   await until("docker-registry responds", 60_000, async () => (await fetch(`${url}/v2/`)).ok || undefined);
-  return { url, pid: registry.process.pid ?? 0 };
+  return { url, pid: registry.process.pid ?? 0, ca: tls?.authority };
 }

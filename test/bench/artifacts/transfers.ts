@@ -22,9 +22,10 @@ type Side = "node" | "registry";
 
 interface Usage {
   mib_per_second: number;
-  /** The server's CPU time, without that of the client and of S3. */
+  /** The CPU time of the server and its load balancer, without that of the client and of S3. */
   cpu_ms_per_mib: number;
   main_thread_ms_per_mib: number;
+  proxy_ms_per_mib: number;
   cores: number;
 }
 
@@ -42,10 +43,17 @@ export interface Comparison {
 }
 
 /** Returns the seconds that curl took for the URLs, one after the other, without the time to start it. */
-async function curl(direction: "upload" | "download", urls: readonly string[], ...options: string[]): Promise<number> {
+async function curl(
+  { ca }: Server,
+  direction: "upload" | "download",
+  urls: readonly string[],
+  ...options: string[]
+): Promise<number> {
   const report = `%{time_total} %{size_${direction}}\n`;
   const targets = urls.flatMap((url) => ["--output", "/dev/null", url]);
-  const output = await run("curl", ["-sS", "--fail", "--write-out", report, ...options, ...targets]);
+  // With TLS, docker-registry would negotiate HTTP/2, which is slower.
+  const protocol = ["--http1.1", ...(ca === undefined ? [] : ["--cacert", ca])];
+  const output = await run("curl", ["-sS", "--fail", ...protocol, "--write-out", report, ...options, ...targets]);
   let total = 0;
   for (const line of output.trim().split("\n")) {
     const [seconds = NaN, size] = line.split(" ").map(Number);
@@ -55,18 +63,19 @@ async function curl(direction: "upload" | "download", urls: readonly string[], .
   return total;
 }
 
-async function push({ url }: Server, digest: string, file: string): Promise<number> {
+async function push(server: Server, digest: string, file: string): Promise<number> {
   const began = performance.now();
-  const location = await startUpload(url, digest);
+  const location = await startUpload(server.url, digest);
   const seconds = (performance.now() - began) / 1000;
   const type = "Content-Type: application/octet-stream";
-  return seconds + (await curl("upload", [location], "--header", type, "--upload-file", file));
+  return seconds + (await curl(server, "upload", [location], "--header", type, "--upload-file", file));
 }
 
-function pull({ url }: Server, digest: string, times = 1): Promise<number> {
+function pull(server: Server, digest: string, times = 1): Promise<number> {
   return curl(
+    server,
     "download",
-    Array.from({ length: times }, () => `${url}/v2/bench/blobs/${digest}`),
+    Array.from({ length: times }, () => `${server.url}/v2/bench/blobs/${digest}`),
   );
 }
 
@@ -97,26 +106,33 @@ async function pullConcurrently(server: Server, digests: readonly string[], late
 }
 
 /** Returns the CPU time of each thread in milliseconds. `schedstat` is exact, whereas `stat` counts ticks of 10 ms. */
-async function readThreadTimes(pid: number): Promise<Map<string, number>> {
+async function readThreadTimes(pids: readonly number[]): Promise<Map<string, number>> {
   const times = new Map<string, number>();
-  for (const thread of await readdir(`/proc/${pid}/task`)) {
-    const text = await readFile(`/proc/${pid}/task/${thread}/schedstat`, "utf8").catch(() => undefined);
-    if (text !== undefined) times.set(thread, Number(text.split(" ")[0]) / 1e6);
+  for (const pid of pids) {
+    for (const thread of await readdir(`/proc/${pid}/task`)) {
+      const text = await readFile(`/proc/${pid}/task/${thread}/schedstat`, "utf8").catch(() => undefined);
+      if (text !== undefined) times.set(thread, Number(text.split(" ")[0]) / 1e6);
+    }
   }
   return times;
 }
 
 /** @param work transfers `blobs` blobs, and returns the seconds that this took */
-async function measureUsage({ pid }: Server, blobs: number, work: () => Promise<number>): Promise<Usage> {
-  const before = await readThreadTimes(pid);
+async function measureUsage(
+  { pid, proxyPids = [] }: Server,
+  blobs: number,
+  work: () => Promise<number>,
+): Promise<Usage> {
+  const before = await readThreadTimes([pid, ...proxyPids]);
   const seconds = await work();
-  const after = await readThreadTimes(pid);
+  const after = await readThreadTimes([pid, ...proxyPids]);
   const usedBy = (thread: string): number => (after.get(thread) ?? 0) - (before.get(thread) ?? 0);
   const total = [...after.keys()].reduce((sum, thread) => sum + usedBy(thread), 0);
   return {
     mib_per_second: (blobs * mebibytes) / seconds,
     cpu_ms_per_mib: total / (blobs * mebibytes),
     main_thread_ms_per_mib: usedBy(String(pid)) / (blobs * mebibytes),
+    proxy_ms_per_mib: proxyPids.reduce((sum, each) => sum + usedBy(String(each)), 0) / (blobs * mebibytes),
     cores: total / 1000 / seconds,
   };
 }
@@ -136,6 +152,7 @@ function summarize([, ...rounds]: readonly Record<Side, Usage>[]): Result {
     mib_per_second: median((round) => round[side].mib_per_second, 0),
     cpu_ms_per_mib: median((round) => round[side].cpu_ms_per_mib),
     main_thread_ms_per_mib: median((round) => round[side].main_thread_ms_per_mib),
+    proxy_ms_per_mib: median((round) => round[side].proxy_ms_per_mib),
     cores: median((round) => round[side].cores),
   });
   const ratio = median(({ node, registry }) => node.mib_per_second / registry.mib_per_second);
@@ -195,7 +212,8 @@ export function describeTransfers(backend: string, { manifests, ...results }: Co
   const describe = (name: string, { ratio, node, registry }: Result): string =>
     `    ${name}: ${ratio}x, ${node.mib_per_second} (${registry.mib_per_second}) MiB/s, ` +
     `${node.cores} (${registry.cores}) cores, ${node.cpu_ms_per_mib} (${registry.cpu_ms_per_mib}) ms of CPU per MiB, ` +
-    `of which ${node.main_thread_ms_per_mib} on the main thread`;
+    `of which ${node.main_thread_ms_per_mib} on the main thread` +
+    (node.proxy_ms_per_mib > 0 ? ` and ${node.proxy_ms_per_mib} (${registry.proxy_ms_per_mib}) in nginx` : "");
   return [
     `  64 MiB blobs, ${backend} (docker-registry in parentheses)`,
     describe("push", results.push),
