@@ -82,6 +82,8 @@ export interface WorkloadDefinition extends WorkloadShape {
   bucket?: (spec: ClusterSpec) => { endpoint?: string | undefined } | undefined;
   /** The URLs of other servers that its nodes call, so that network policies allow them. */
   egress?: (spec: ClusterSpec) => readonly string[];
+  /** Whether its nodes call AWS with their IAM role, apart from the bucket, so that network policies allow its credentials. */
+  usesAwsRole?: (spec: ClusterSpec) => boolean;
   /** Its OCI registry, for which the components output pull secrets and containerd's configuration. */
   registry?: RegistrySpec;
   /** Validation rules for cluster specs and node configs. They run on every system. */

@@ -23,7 +23,8 @@ export interface SpecChange {
 }
 
 /** A node must contact only the test's servers, and write only to its own directory. */
-const externalOption = /^backup\.(?:storage|copies)|^inference\.backends$|(?:url|endpoint|registry|file|directory)$/;
+const externalOption =
+  /^backup\.(?:storage|copies)|^inference\.backends$|(?:url|endpoint|ecr_region|registry|file|directory)$/;
 const externalValue = /:\/\/|"\/|"registry":/;
 
 /** The test waits for each sweep, and its timer does not follow the test's clock. */

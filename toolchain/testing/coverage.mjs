@@ -127,6 +127,7 @@ export const productFiles = {
   "node-runtime/tls": ["cluster", "access", "procedures"],
   "node-runtime/tracing": ["tracing"],
   "node-runtime/workloads/*": [...systems, "procedures"],
+  "node-runtime/workloads/artifacts/mirror/ecr.ts": ["aws"],
   "node-runtime/workloads/artifacts": ["workloads", "artifacts", "openapi", "overload", "procedures", "sequences"],
   "node-runtime/workloads/inference": ["workloads", "inference", "openapi", "overload", "procedures"],
   "node-runtime/workloads/tasks": ["workloads", "tasks", "sqs", "faults", "openapi", "overload", "procedures"],

@@ -5,6 +5,7 @@ import { commonLabels, type PodComponent } from "../../plan/kubernetes-names.ts"
 import { splitSecrets, type WireMap } from "../../plan/secrets.ts";
 import { listWritableDirectories } from "../../provider/unit/inputs.ts";
 import { planCompose } from "../../targets/compose/spec.ts";
+import { listFlows } from "../../targets/kubernetes/addons/flows.ts";
 import { planPolicies } from "../../targets/kubernetes/addons/network-policies.ts";
 import { type Endpoint, findDeniedSide, type Policy } from "../../targets/kubernetes/addons/policy-problems.ts";
 import { createSpec, toLayout } from "../../targets/kubernetes/nodes/testing/layouts.ts";
@@ -53,6 +54,25 @@ describe("network policies", () => {
       assert.deepEqual(listOpenPorts({}, from, { address: "192.0.2.7" }, upstreams), [443, 9000]);
       assert.deepEqual(listOpenPorts({}, from, { address: "192.0.2.8" }, upstreams), [443]);
     }
+  });
+
+  test("they reach an upstream's proxy in place of the upstream, and the ECR API", () => {
+    const proxied = [{ registry: "docker.io", proxy_url: "http://192.0.2.7:8080" }];
+    const ecr = [{ registry: "ecr.test", url: "http://192.0.2.7:9000", ecr_region: "us-east-1" }];
+    for (const from of nodes) {
+      assert.deepEqual(listOpenPorts({}, from, { address: "192.0.2.7" }, proxied), [8080]);
+      assert.deepEqual(listOpenPorts({}, from, { address: "192.0.2.8" }, ecr), [443]);
+    }
+  });
+
+  test("on EKS, they may get their role's credentials only if an upstream needs them", () => {
+    const findSenders = (upstream: object) => {
+      const target = { kind: "kubernetes", kubernetes: { cloud: "aws" } };
+      const spec = createSpec({ ...maif, gateways: 1, target, artifacts: { upstreams: [upstream] } });
+      return listFlows(toLayout(spec)).find(({ name }) => name === "pod-identity")?.from;
+    };
+    assert.equal(findSenders({ registry: "docker.io" }), undefined);
+    assert.deepEqual(findSenders({ registry: "ecr.test", ecr_region: "us-east-1" }), [{ pods: nodes }]);
   });
 });
 

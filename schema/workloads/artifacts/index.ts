@@ -9,7 +9,7 @@ import { registry } from "./registry.ts";
 import { routes } from "./routes.ts";
 import { clusterRules, rules } from "./rules.ts";
 import { system } from "./system.ts";
-import { getUpstreamUrl } from "./upstreams.ts";
+import { listEgressUrls } from "./upstreams.ts";
 
 const shape = { name: "artifacts", system, options: artifacts, metrics: artifactMetrics } as const;
 
@@ -22,7 +22,8 @@ export const artifactsWorkload: TypedWorkload<typeof shape> = {
   permissions: { "artifacts:pull": "data:read", "artifacts:push": "data:write", "artifacts:delete": "data:write" },
   bucket: ({ artifacts: { storage }, restore }) =>
     storage.backend === "s3" || (restore !== undefined && storage.s3.bucket !== undefined) ? storage.s3 : undefined,
-  egress: ({ artifacts: { upstreams = [] } }) => upstreams.map(getUpstreamUrl),
+  egress: ({ artifacts: { upstreams = [] } }) => upstreams.flatMap(listEgressUrls),
+  usesAwsRole: ({ artifacts: { upstreams = [] } }) => upstreams.some(({ ecrRegion }) => ecrRegion !== undefined),
   rules,
   optionUse,
   clusterRules,

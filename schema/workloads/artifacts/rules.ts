@@ -147,7 +147,8 @@ export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "upstreams-are-valid",
     severity: "error",
-    description: "Each upstream needs its own registry, a URL without /v2, and both username and password or neither.",
+    description:
+      "Each upstream needs its own registry, a URL without /v2, and at most one complete credential for the registry and one for its proxy.",
     reads: ["artifacts.upstreams"],
     check: ({ artifacts: { upstreams = [] } }) => [
       ...checkUnique("artifacts.upstreams", upstreams, "registry", (name) => `the registry ${name} is listed twice`),
@@ -156,6 +157,26 @@ export const rules: readonly Rule<SharedConfig>[] = [
           path: upstream.username === undefined ? "username" : "password",
           message: "username and password must be set together",
           want: "both or neither",
+        }),
+        ...violationIf(upstream.ecrRegion !== undefined && upstream.username !== undefined, {
+          path: "ecrRegion",
+          message: "ecr_region replaces username and password",
+          want: "only one of them",
+        }),
+        ...violationIf(upstream.ecrEndpoint !== undefined && upstream.ecrRegion === undefined, {
+          path: "ecrRegion",
+          message: "ecr_endpoint has no effect without ecr_region",
+          want: "the registry's region",
+        }),
+        ...violationIf((upstream.proxyUsername === undefined) !== (upstream.proxyPassword === undefined), {
+          path: upstream.proxyUsername === undefined ? "proxyUsername" : "proxyPassword",
+          message: "proxy_username and proxy_password must be set together",
+          want: "both or neither",
+        }),
+        ...violationIf(upstream.proxyUsername !== undefined && upstream.proxyUrl === undefined, {
+          path: "proxyUrl",
+          message: "proxy_username has no effect without proxy_url",
+          want: "the proxy's URL",
         }),
         ...violationIf(upstream.url !== undefined && getUpstreamUrl(upstream).endsWith("/v2"), {
           path: "url",
@@ -175,7 +196,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
       checkEach("artifacts.upstreams", upstreams, (upstream) => {
         const prefix = getCachePrefix(upstream);
         const isPublic = publicRepositories.some((each) => each.endsWith("*") && prefix.startsWith(each.slice(0, -1)));
-        const isOpen = upstream.password !== undefined && upstream.repositories === undefined;
+        const isOpen = (upstream.password ?? upstream.ecrRegion) !== undefined && upstream.repositories === undefined;
         return violationIf(isOpen && (isPublic || !security.auth.enabled), {
           path: "repositories",
           message: `clients without a credential can pull everything that this account can pull from ${upstream.registry}`,

@@ -307,11 +307,12 @@ function bucketFlows(layout: Layout): Flow[] {
     const description = "nodes reach the bucket that stores the workload's data";
     add("workload-bucket", description, nodeComponents(layout), workloadBucket.endpoint);
   }
-  if (flows.length === 0 || !isEks(spec)) return flows;
+  const allNodesUseRole = workloadBucket !== undefined || getWorkload(spec.system).usesAwsRole?.(spec) === true;
+  if ((flows.length === 0 && !allNodesUseRole) || !isEks(spec)) return flows;
   const podIdentity: Flow = {
     name: "pod-identity",
     description: "nodes get the credentials of their IAM role from the EKS Pod Identity Agent",
-    from: [{ pods: workloadBucket === undefined ? ["node"] : nodeComponents(layout) }],
+    from: [{ pods: allNodesUseRole ? nodeComponents(layout) : ["node"] }],
     to: { networks: ["169.254.170.23/32", "fd00:ec2::23/128"] },
     ports: toPorts([80]),
   };

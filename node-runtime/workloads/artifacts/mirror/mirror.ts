@@ -177,7 +177,7 @@ export class Mirror {
   ): Promise<{ document: Record<string, unknown>; hasMore: boolean } | undefined> {
     const { name, remote, client } = source;
     return this.#withFallback(view, source, (await view.get(keys.repository(name))) !== null, async () => {
-      const response = await client.send("GET", remote, path, AbortSignal.timeout(timeouts.uncached));
+      const response = await client.get(remote, path, AbortSignal.timeout(timeouts.uncached));
       if (response === undefined) throw new ApiProblem("not-found", `the upstream has no such list for ${remote}`);
       const document = parseJson((await client.readDocument(response)).toString());
       if (!isMap(document)) throw client.fail("has sent a list that is not valid");
@@ -186,14 +186,12 @@ export class Mirror {
   }
 
   /**
-   * Returns the size of a blob in the upstream.
+   * Returns the size of a blob in the upstream, or undefined if only a download can tell.
    * @throws ApiProblem
    */
-  async measureBlob({ name, remote, client }: Source, digest: string): Promise<number | undefined> {
-    const response = await client.send("HEAD", remote, `blobs/${digest}`, AbortSignal.timeout(timeouts.uncached));
-    if (response === undefined) throw blobNotFound(name, digest);
-    await response.body.dump();
-    return getLength(response);
+  async measureBlob({ remote, client }: Source, digest: string): Promise<number | undefined> {
+    const response = await client.head(remote, `blobs/${digest}`, AbortSignal.timeout(timeouts.uncached));
+    return response && getLength(response);
   }
 
   /**
@@ -224,7 +222,7 @@ export class Mirror {
    * @throws ApiProblem
    */
   async *relayBlob({ name, remote, client }: Source, digest: string, size: number): AsyncGenerator<Buffer, void> {
-    const response = await client.send("GET", remote, `blobs/${digest}`, this.#deps.stopping);
+    const response = await client.get(remote, `blobs/${digest}`, this.#deps.stopping);
     if (response === undefined) throw blobNotFound(name, digest);
     if (getLength(response) !== size) {
       await response.body.dump();
@@ -247,7 +245,7 @@ export class Mirror {
 
   async #startFill({ name, remote, client }: Source, digest: string): Promise<BlobFill> {
     const { uploads, metrics, stopping } = this.#deps;
-    const response = await client.send("GET", remote, `blobs/${digest}`, stopping);
+    const response = await client.get(remote, `blobs/${digest}`, stopping);
     if (response === undefined) throw blobNotFound(name, digest);
     return new BlobFill({ chunks: client.stream(response), length: getLength(response) }, async (body) => {
       try {
@@ -269,14 +267,13 @@ export class Mirror {
   ): Promise<void> {
     const { catalog, metrics, log } = this.#deps;
     const signal = AbortSignal.timeout(cached === undefined ? timeouts.uncached : timeouts.cached);
-    const send = (method: "GET" | "HEAD"): Promise<UpstreamResponse | undefined> =>
-      client.send(method, remote, `manifests/${reference}`, signal, method === "GET" && cached !== undefined);
+    const path = `manifests/${reference}`;
     // Docker Hub does not count a HEAD against its pull limit.
-    const head = cached === undefined ? undefined : await send("HEAD");
-    await head?.body.dump();
+    const head = cached === undefined ? undefined : await client.head(remote, path, signal);
     if (head !== undefined && head.headers["docker-content-digest"] === cached?.digest) return;
-    const response = await send("GET");
+    const response = await client.get(remote, path, signal, cached !== undefined);
     if (response === undefined) {
+      if (cached !== undefined && client.options.keepDeletedTags) return;
       // An outage must not bring back a tag that the upstream has deleted.
       if (cached !== undefined) {
         await catalog.deleteTag(name, { ...unconditional, tag: reference }, deletedUpstream);

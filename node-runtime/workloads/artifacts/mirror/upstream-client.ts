@@ -1,20 +1,27 @@
 /** Reads from an upstream registry. Its credential goes only to that registry, and to the token service that it names. */
-import { getCACertificates } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { getUpstreamUrl, type UpstreamOptions } from "@quorumkit/schema/internal/workloads/artifacts/upstreams.ts";
 import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { LRUCache } from "lru-cache";
-import type { Agent, Dispatcher } from "undici";
-import { createAgent, type NetworkSettings, request } from "../../../common/connections.ts";
+import type { Dispatcher } from "undici";
+import { type NetworkSettings, request } from "../../../common/connections.ts";
 import { readAtMost } from "../../../common/read-at-most.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { imageIndexType, imageManifestType, maxManifestBytes } from "../input/manifest.ts";
 import { artifactProblem } from "../problems.ts";
+import { createDispatcher, toBasicAuthorization } from "./dispatcher.ts";
+import type { EcrLogin } from "./ecr.ts";
 import { share, withDeadline } from "./sharing.ts";
 
 export type UpstreamResponse = Dispatcher.ResponseData;
 type Method = "GET" | "HEAD";
+
+interface Result {
+  readonly response: UpstreamResponse;
+  /** Whether the response comes from a different origin. */
+  readonly isRedirected: boolean;
+}
 
 const accept = [
   imageIndexType,
@@ -27,31 +34,27 @@ const maxRedirects = 5;
 /** The token specification's default. */
 const defaultTokenSeconds = 60;
 const loginMilliseconds = 25_000;
+/** ECR Public responds to an expired token with 400, and ECR with 403. Neither has a challenge. */
+const expiredStatuses = new Set([400, 403]);
 
 export class UpstreamClient {
   readonly options: UpstreamOptions;
   readonly #network: NetworkSettings;
   readonly #url: string;
-  readonly #agent: Agent;
+  readonly #agent: Dispatcher;
   /** The `Authorization` header for each repository. */
   readonly #authorizations = new LRUCache<string, string>({ max: 1_000, ttl: defaultTokenSeconds * 1000 });
   /** The running token requests, by repository. */
   readonly #logins = new Map<string, Promise<string | undefined>>();
+  /** All repositories share it. */
+  #ecrLogin: EcrLogin | undefined;
+  readonly #ecrLogins = new Map<string, Promise<EcrLogin>>();
 
   constructor(options: UpstreamOptions, network: NetworkSettings) {
-    const { caCertificate } = options;
     this.options = options;
     this.#network = network;
     this.#url = getUpstreamUrl(options);
-    this.#agent = createAgent(network, {
-      tls: caCertificate === undefined ? {} : { ca: [...getCACertificates(), caCertificate] },
-      failoverMilliseconds: 5_000,
-      headersTimeout: 20_000,
-      bodyTimeout: 60_000,
-      // Manifests must not queue behind layers.
-      connections: null,
-      allowH2: false,
-    });
+    this.#agent = createDispatcher(options, network);
   }
 
   /** Compares by value, because every config reload creates new objects. */
@@ -66,36 +69,31 @@ export class UpstreamClient {
    * @returns undefined if the registry responds with 404
    * @throws ApiProblem `upstream-denied` or `upstream-unavailable`
    */
-  async send(
-    method: Method,
+  async get(
     repository: string,
     path: string,
     signal: AbortSignal,
     isStrict = false,
   ): Promise<UpstreamResponse | undefined> {
-    const url = new URL(`${this.#url}/v2/${repository}/${path}`);
-    try {
-      const sent = this.#authorizations.get(repository);
-      let { response, from } = await this.#follow(method, url, sent, signal);
-      if (response.statusCode === 401 && from.origin === url.origin) {
-        await response.body.dump();
-        const challenge = String(response.headers["www-authenticate"]);
-        const logIn = (): Promise<string | undefined> =>
-          this.#authenticate(challenge, repository, AbortSignal.timeout(loginMilliseconds));
-        // A concurrent request may have received a new token meanwhile.
-        const known = this.#authorizations.get(repository) ?? sent;
-        const authorization =
-          known === sent ? await withDeadline(share(this.#logins, repository, logIn), signal) : known;
-        ({ response, from } = await this.#follow(method, url, authorization, signal));
-      }
-      if (response.statusCode === 200) return response;
-      const isUnknown = /"(?:MANIFEST|NAME)_UNKNOWN"|"NOT_FOUND"/.test((await this.readDocument(response)).toString());
-      // A CDN's 404 does not mean that the registry has deleted anything.
-      if (response.statusCode === 404 && from.origin === url.origin && (isUnknown || !isStrict)) return undefined;
-      throw this.#rejected(response.statusCode, repository);
-    } catch (error) {
-      throw error instanceof ApiProblem ? error : this.fail("cannot be reached", error);
-    }
+    const { response, isRedirected } = await this.#send("GET", repository, path, signal);
+    if (response.statusCode === 200) return response;
+    const document = (await this.readDocument(response)).toString();
+    const isUnknown = /"(?:MANIFEST|NAME|BLOB)_UNKNOWN"|"NOT_FOUND"/.test(document);
+    // A CDN's 404 does not mean that the registry has deleted anything.
+    if (response.statusCode === 404 && (isUnknown || !(isStrict || isRedirected))) return undefined;
+    throw this.#rejected(response.statusCode, repository);
+  }
+
+  /**
+   * @returns undefined if only a GET can tell. Some registries refuse every HEAD, and its 404 has no error document
+   * @throws ApiProblem if the registry is unavailable or limits its rate
+   */
+  async head(repository: string, path: string, signal: AbortSignal): Promise<UpstreamResponse | undefined> {
+    const { response } = await this.#send("HEAD", repository, path, signal);
+    const { statusCode } = response;
+    await this.readDocument(response);
+    if (statusCode === 429 || (statusCode >= 500 && statusCode !== 501)) throw this.#rejected(statusCode, repository);
+    return statusCode === 200 ? response : undefined;
   }
 
   /** Yields a body. A failure is the upstream's. */
@@ -132,32 +130,74 @@ export class UpstreamClient {
     );
   }
 
-  async #follow(
-    method: Method,
-    first: URL,
-    authorization: string | undefined,
-    signal: AbortSignal,
-  ): Promise<{ response: UpstreamResponse; from: URL }> {
+  /** Logs in if the registry requires it. */
+  async #send(method: Method, repository: string, path: string, signal: AbortSignal): Promise<Result> {
+    const url = new URL(`${this.#url}/v2/${repository}/${path}`);
+    try {
+      const sent = this.#authorizations.get(repository) ?? this.#getFreshEcrAuthorization();
+      let result = await this.#follow(method, url, sent, signal);
+      if (sent !== undefined && !result.isRedirected && expiredStatuses.has(result.response.statusCode)) {
+        await result.response.body.dump();
+        if (this.#ecrLogin?.authorization === sent) this.#ecrLogin = undefined;
+        result = await this.#follow(method, url, undefined, signal);
+      }
+      const { response, isRedirected } = result;
+      if (response.statusCode !== 401 || isRedirected) return result;
+      await response.body.dump();
+      const challenge = String(response.headers["www-authenticate"]);
+      const logIn = (): Promise<string | undefined> =>
+        this.#authenticate(challenge, repository, AbortSignal.timeout(loginMilliseconds));
+      // A concurrent request may have received a new token meanwhile.
+      const known = this.#authorizations.get(repository) ?? sent;
+      const authorization = known === sent ? await withDeadline(share(this.#logins, repository, logIn), signal) : known;
+      return await this.#follow(method, url, authorization, signal);
+    } catch (error) {
+      throw error instanceof ApiProblem ? error : this.fail("cannot be reached", error);
+    }
+  }
+
+  async #follow(method: Method, first: URL, authorization: string | undefined, signal: AbortSignal): Promise<Result> {
     for (let url = first, redirects = 0; redirects <= maxRedirects; redirects += 1) {
       if (url.protocol !== "https:" && !this.#url.startsWith(`${url.protocol}//`)) {
         throw this.fail("has referred to a URL without TLS");
       }
-      const isTrusted = authorization !== undefined && url.origin === first.origin;
+      const isRedirected = url.origin !== first.origin;
+      const isTrusted = authorization !== undefined && !isRedirected;
       const headers = { accept, "user-agent": "quorumkit-maif", ...(isTrusted && { authorization }) };
       const response = await request(url, { dispatcher: this.#agent, method, headers, signal });
       const { location } = response.headers;
-      if (Math.floor(response.statusCode / 100) !== 3 || typeof location !== "string") return { response, from: url };
+      if (Math.floor(response.statusCode / 100) !== 3 || typeof location !== "string")
+        return { response, isRedirected };
       await response.body.dump();
       url = new URL(location, url);
     }
     throw this.fail(`has redirected more than ${maxRedirects} times`);
   }
 
+  #getFreshEcrAuthorization(): string | undefined {
+    const login = this.#ecrLogin;
+    return login !== undefined && login.renewAt > Date.now() ? login.authorization : undefined;
+  }
+
+  async #getCredential(signal: AbortSignal): Promise<string | undefined> {
+    const { registry, username, password, ecrRegion: region, ecrEndpoint: endpoint } = this.options;
+    if (region === undefined) return toBasicAuthorization(username, password);
+    const fresh = this.#getFreshEcrAuthorization();
+    if (fresh !== undefined) return fresh;
+    // The SDK is large.
+    const logIn = async (): Promise<EcrLogin> =>
+      (await import("./ecr.ts")).logInToEcr({ region, endpoint }, this.#agent, signal);
+    this.#ecrLogin = await share(this.#ecrLogins, registry, logIn).catch((error: unknown) => {
+      // The previous password works until the registry rejects it.
+      if (this.#ecrLogin !== undefined) return this.#ecrLogin;
+      throw this.fail("has issued no password: the node needs an AWS role with ecr:GetAuthorizationToken", error);
+    });
+    return this.#ecrLogin.authorization;
+  }
+
   /** @returns the `Authorization` header that answers a challenge */
   async #authenticate(challenge: string, repository: string, signal: AbortSignal): Promise<string | undefined> {
-    const { username, password = "" } = this.options;
-    const basic =
-      username === undefined ? undefined : `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
+    const basic = await this.#getCredential(signal);
     const field = (name: string): string | undefined => new RegExp(`\\b${name}="([^"]*)"`, "i").exec(challenge)?.[1];
     if (!/\bBearer /i.test(challenge)) {
       this.#authorizations.set(repository, basic);
