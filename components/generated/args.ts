@@ -1653,7 +1653,17 @@ export interface ArtifactsUpstreamsItemArgs {
   username?: Input<string>;
   /** Password or access token for the registry. Every client that may pull from the cache benefits from it. Impact: if removed, locks out clients of its private images. Apply mode: hot. Secret. */
   password?: Input<string>;
-  /** CA certificates in PEM format to trust for this registry, in addition to the public ones. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
+  /** The region of a private Amazon ECR registry. Nodes then get and renew its password with their AWS role, in place of `username` and `password`. Impact: if changed or removed, locks out clients of its private images. Apply mode: hot. */
+  ecrRegion?: Input<string>;
+  /** URL of the ECR API, for example a VPC or FIPS endpoint. Default: that of `ecr_region`. Apply mode: hot. */
+  ecrEndpoint?: Input<string>;
+  /** The HTTP proxy for all requests to this registry, its token service and their redirect targets. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
+  proxyUrl?: Input<string>;
+  /** User name for the proxy. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
+  proxyUsername?: Input<string>;
+  /** Password for the proxy. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. Secret. */
+  proxyPassword?: Input<string>;
+  /** CA certificates in PEM format to trust for this registry and its proxy, in addition to the public ones. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
   caCertificate?: Input<string>;
   /** The registry's repositories that may be fetched. Default: all. Impact: if narrowed, locks out clients of its other repositories. Apply mode: hot. */
   repositories?: Input<Input<string>[]>;
@@ -1661,6 +1671,8 @@ export interface ArtifactsUpstreamsItemArgs {
   unprefixedRepositories?: Input<Input<string>[]>;
   /** How long a node serves a cached tag before it asks the registry again. Default: "1m". Range: 0s to 30d. Apply mode: hot. */
   tagTtl?: Input<string>;
+  /** Keeps serving a cached tag after the registry has deleted it, until `keep_pulled_within` evicts it. Impact: if disabled, deletes the cached tags that the registry has deleted. Default: false. Apply mode: hot. */
+  keepDeletedTags?: Input<boolean>;
   /** Cached content is evicted if it has not been pulled within this time. Impact: if lowered, deletes cached images sooner. Default: "30d". Range: 1s to 36500d. Apply mode: hot. */
   keepPulledWithin?: Input<string>;
 }
