@@ -66,7 +66,7 @@ test("the memory limit covers the in-memory directories", () => {
 test("only downloads have a large buffer, and the memory limit covers one for each transfer", () => {
   const createMaif = (transfers: number): ClusterSpec => createSpec({ connections: { transfers } }, { system: "maif" });
   const getLimit = (transfers: number): number =>
-    parseInt(planLoadBalancer(createMaif(transfers), nodes).limits.memory ?? "");
+    parseInt(planLoadBalancer(createMaif(transfers), nodes).limits.memory);
   assert.equal(getLimit(2_400) - getLimit(1_200), 1_200 / 12 + 1_200 / 4);
   const locations = nginxConfig(createMaif(1_200), nodes).split("location ");
   const large = locations.filter((location) => location.includes("proxy_buffer_size 256k;"));

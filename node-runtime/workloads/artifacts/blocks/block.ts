@@ -76,7 +76,7 @@ export function computeMac(bytes: Buffer, key: Buffer = randomBytes(16)): Buffer
   return Buffer.concat([key, cipher.getAuthTag()]);
 }
 
-export async function isIntact({ size, hash: expected, mac }: BlockRef, bytes: Buffer): Promise<boolean> {
+export async function isIntact({ size, hash: expected, mac }: Omit<BlockRef, "id">, bytes: Buffer): Promise<boolean> {
   if (bytes.length !== size) return false;
   return mac === undefined ? (await hashBlock(bytes)) === expected : computeMac(bytes, mac.subarray(0, 16)).equals(mac);
 }

@@ -19,10 +19,11 @@ import { BlockDirectory } from "./directory.ts";
 import { minOffloadedBytes } from "./threads.ts";
 
 const content = randomBytes(minOffloadedBytes + 1_000);
-const description = { hash: hash("sha256", content), size: content.length, mac: computeMac(content) };
+const description = { hash: hash("sha256", content), size: content.length };
+const mac = computeMac(content);
 
-function createBlock(): BlockRef {
-  return { ...description, id: createId("public") };
+function createBlock(hasMac = true): BlockRef {
+  return { ...description, id: createId("public"), ...(hasMac && { mac }) };
 }
 
 interface Reply {
@@ -141,8 +142,7 @@ test("a truncated, oversized or corrupted response is never served or cached", a
   };
   for (const [kind, createFault] of Object.entries(faults)) {
     const property = fc.asyncProperty(position, cuts, fc.boolean(), async (at, offsets, hasMac) => {
-      const { mac: _mac, ...withoutMac } = createBlock();
-      const block = hasMac ? createBlock() : withoutMac;
+      const block = createBlock(hasMac);
       const fault = { ...createFault(at), cuts: offsets };
       mock.reply = () => fault;
       await assert.rejects(blocks.read(block), (error) => hasCode(error, "content-lost", "storage-unavailable"), kind);

@@ -12,7 +12,7 @@ async function add(digest: RunningDigest, content: Buffer): Promise<void> {
   const { bytes, mac, hash: blockHash } = await hashNewBlock(copy, digest);
   assert.ok(bytes.equals(content));
   assert.equal(blockHash, hash("sha256", content));
-  assert.ok(await isIntact({ id: "id", hash: blockHash, size: content.length, mac }, content));
+  assert.ok(await isIntact({ hash: blockHash, size: content.length, mac }, content));
 }
 
 test("a digest covers blocks of any sizes in order, and none of a request that was rolled back", async () => {

@@ -29,7 +29,7 @@ interface Verified {
 const digests = new LRUCache<number, Hash>({ max: 10_000 });
 
 async function verify(memory: ArrayBuffer, { hash: expected, size, mac }: Expectation): Promise<Verified> {
-  const block = { id: "", hash: expected, size, ...(mac !== undefined && { mac: Buffer.from(mac, "hex") }) };
+  const block = { hash: expected, size, ...(mac !== undefined && { mac: Buffer.from(mac, "hex") }) };
   return (await isIntact(block, Buffer.from(memory, 0, size))) ? { memory } : {};
 }
 

@@ -32,7 +32,7 @@ export function createDispatcher(options: UpstreamOptions, network: NetworkSetti
     ...(token !== undefined && { token }),
     proxyTls: connect,
     requestTls: connect,
-    factory: (origin, defaults) => new Pool(origin, { ...defaults, ...poolOptions }),
+    factory: (origin, defaults: object) => new Pool(origin, { ...defaults, ...poolOptions }),
     // A request cannot be aborted while it waits for its tunnel.
     clientFactory: (origin, defaults) => new Pool(origin, { ...defaults, headersTimeout: connectMilliseconds }),
   });

@@ -190,7 +190,7 @@ export class UpstreamClient {
     this.#ecrLogin = await share(this.#ecrLogins, registry, logIn).catch((error: unknown) => {
       // The previous password works until the registry rejects it.
       if (this.#ecrLogin !== undefined) return this.#ecrLogin;
-      throw this.fail("has issued no password: the node needs an AWS role with ecr:GetAuthorizationToken", error);
+      throw this.fail("has issued no password: check that the node's AWS role allows ecr:GetAuthorizationToken", error);
     });
     return this.#ecrLogin.authorization;
   }
