@@ -134,21 +134,21 @@ export class UpstreamClient {
   async #send(method: Method, repository: string, path: string, signal: AbortSignal): Promise<Result> {
     const url = new URL(`${this.#url}/v2/${repository}/${path}`);
     try {
-      const sent = this.#authorizations.get(repository) ?? this.#getFreshEcrAuthorization();
+      const sent = this.#findAuthorization(repository);
       let result = await this.#follow(method, url, sent, signal);
       if (sent !== undefined && !result.isRedirected && expiredStatuses.has(result.response.statusCode)) {
         await result.response.body.dump();
-        if (this.#ecrLogin?.authorization === sent) this.#ecrLogin = undefined;
         result = await this.#follow(method, url, undefined, signal);
       }
       const { response, isRedirected } = result;
       if (response.statusCode !== 401 || isRedirected) return result;
       await response.body.dump();
+      if (this.#ecrLogin?.authorization === sent) this.#ecrLogin = undefined;
       const challenge = String(response.headers["www-authenticate"]);
       const logIn = (): Promise<string | undefined> =>
         this.#authenticate(challenge, repository, AbortSignal.timeout(loginMilliseconds));
       // A concurrent request may have received a new token meanwhile.
-      const known = this.#authorizations.get(repository) ?? sent;
+      const known = this.#findAuthorization(repository) ?? sent;
       const authorization = known === sent ? await withDeadline(share(this.#logins, repository, logIn), signal) : known;
       return await this.#follow(method, url, authorization, signal);
     } catch (error) {
@@ -174,7 +174,8 @@ export class UpstreamClient {
     throw this.fail(`has redirected more than ${maxRedirects} times`);
   }
 
-  #getFreshEcrAuthorization(): string | undefined {
+  #findAuthorization(repository: string): string | undefined {
+    if (this.options.ecrRegion === undefined) return this.#authorizations.get(repository);
     const login = this.#ecrLogin;
     return login !== undefined && login.renewAt > Date.now() ? login.authorization : undefined;
   }
@@ -182,14 +183,10 @@ export class UpstreamClient {
   async #getCredential(signal: AbortSignal): Promise<string | undefined> {
     const { registry, username, password, ecrRegion: region, ecrEndpoint: endpoint } = this.options;
     if (region === undefined) return toBasicAuthorization(username, password);
-    const fresh = this.#getFreshEcrAuthorization();
-    if (fresh !== undefined) return fresh;
     // The SDK is large.
     const logIn = async (): Promise<EcrLogin> =>
       (await import("./ecr.ts")).logInToEcr({ region, endpoint }, this.#agent, signal);
     this.#ecrLogin = await share(this.#ecrLogins, registry, logIn).catch((error: unknown) => {
-      // The previous password works until the registry rejects it.
-      if (this.#ecrLogin !== undefined) return this.#ecrLogin;
       throw this.fail("has issued no password: check that the node's AWS role allows ecr:GetAuthorizationToken", error);
     });
     return this.#ecrLogin.authorization;
