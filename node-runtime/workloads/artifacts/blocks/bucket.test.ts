@@ -67,7 +67,15 @@ async function startBucket(t: TestContext) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const bucket = new Bucket({ bucket: "blocks", prefix: "", endpoint, accessKeyId: "id", secretAccessKey: "key" });
+  const bucket = new Bucket({
+    bucket: "blocks",
+    prefix: "",
+    region: "us-east-1",
+    pathStyle: true,
+    endpoint,
+    accessKeyId: "id",
+    secretAccessKey: "key",
+  });
   t.after(() => {
     bucket.close();
     server.close();

@@ -113,7 +113,7 @@ test("behind a redirect, only a registry's 404 deletes a tag", async (t) => {
     await client.pull(name, tag);
   }
   await origin.expect(202, "DELETE", "/v2/app/manifests/deleted");
-  for (const path of ["manifests/deleted", "manifests/missing", `blobs/${digestOf("missing")}`]) {
+  for (const path of ["manifests/deleted", "manifests/missing", `blobs/${digestOf(Buffer.from("missing"))}`]) {
     for (const method of ["HEAD", "GET"]) await client.expect(404, method, `/v2/${name}/${path}`);
   }
   target = cdn;
