@@ -1315,6 +1315,8 @@ export interface InferenceArgs {
   requestTimeout?: Input<string>;
   /** Timeout for the first chunk of a streamed response. It must exceed the model load time, because Ollama aborts a load if its client disconnects. Impact: if lowered, locks out clients whose requests take longer. Default: "6m". Range: 1s to 1h. Apply mode: hot. */
   firstTokenTimeout?: Input<string>;
+  /** How long an event stream may be silent before the gateway sends a keep-alive comment. After the first comment, the status is 200 and a failure is an error event. `0s` disables the comments. Default: "15s". Range: 0s to 1h. Apply mode: hot. */
+  streamHeartbeat?: Input<string>;
   /** How long the model servers that quorumkit runs keep a model loaded after its last request (OLLAMA_KEEP_ALIVE). A request can override it. Default: "5m". Range: 0s to 24h. Apply mode: rolling. */
   keepAlive?: Input<string>;
   /** Models that are kept loaded on every model server that has them. Default: []. Apply mode: hot. */
@@ -1347,6 +1349,10 @@ export interface InferenceBackendsItemArgs {
   weight?: Input<number>;
   /** Maximum number of concurrent requests to the model server. Set it to the server's OLLAMA_NUM_PARALLEL, because Ollama silently queues any excess. Default: 2. Range: 1 to 1000. Unit: requests. Apply mode: hot. */
   maxConcurrent?: Input<number>;
+  /** Whether the gateway adds `stream_options` to get the token counts of OpenAI's streams. Defaults to true. If false, tokens may be estimated. Apply mode: hot. */
+  streamUsage?: Input<boolean>;
+  /** Field that carries the output limit of a chat. Use `max_tokens` if the server ignores `max_completion_tokens` (the default for Ollama), and `max_completion_tokens` if it rejects `max_tokens`. With `none`, no limit is added to any request. If unset, the client's field is kept, or `max_tokens` is added. Impact: if set to `none`, weakens the output limit for requests that name none. Apply mode: hot. */
+  outputLimitField?: Input<"max_tokens" | "max_completion_tokens" | "none">;
   /** Whether an Ollama should run its models entirely on a GPU. If it should and does not, it is reported. By default, it should once it has used a GPU. This does not affect routing. Apply mode: hot. */
   gpu?: Input<boolean>;
   /** Path at which this node can access the server's models (OLLAMA_MODELS). If set, models are copied from other nodes. Otherwise they are pulled from a registry. Apply mode: hot. */
@@ -1649,7 +1655,17 @@ export interface ArtifactsUpstreamsItemArgs {
   username?: Input<string>;
   /** Password or access token for the registry. Every client that may pull from the cache benefits from it. Impact: if removed, locks out clients of its private images. Apply mode: hot. Secret. */
   password?: Input<string>;
-  /** CA certificates in PEM format to trust for this registry, in addition to the public ones. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
+  /** The region of a private Amazon ECR registry. Nodes then get and renew its password with their AWS role, in place of `username` and `password`. Impact: if changed or removed, locks out clients of its private images. Apply mode: hot. */
+  ecrRegion?: Input<string>;
+  /** URL of the ECR API, for example a VPC or FIPS endpoint. Default: that of `ecr_region`. Apply mode: hot. */
+  ecrEndpoint?: Input<string>;
+  /** The HTTP proxy for all requests to this registry, its token service and their redirect targets. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
+  proxyUrl?: Input<string>;
+  /** User name for the proxy. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
+  proxyUsername?: Input<string>;
+  /** Password for the proxy. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. Secret. */
+  proxyPassword?: Input<string>;
+  /** CA certificates in PEM format to trust for this registry and its proxy, in addition to the public ones. Impact: if removed, locks out clients of the images that are not cached yet. Apply mode: hot. */
   caCertificate?: Input<string>;
   /** The registry's repositories that may be fetched. Default: all. Impact: if narrowed, locks out clients of its other repositories. Apply mode: hot. */
   repositories?: Input<Input<string>[]>;
@@ -1657,6 +1673,8 @@ export interface ArtifactsUpstreamsItemArgs {
   unprefixedRepositories?: Input<Input<string>[]>;
   /** How long a node serves a cached tag before it asks the registry again. Default: "1m". Range: 0s to 30d. Apply mode: hot. */
   tagTtl?: Input<string>;
+  /** Keeps serving a cached tag after the registry has deleted it, until `keep_pulled_within` evicts it. Impact: if disabled, deletes the cached tags that the registry has deleted. Default: false. Apply mode: hot. */
+  keepDeletedTags?: Input<boolean>;
   /** Cached content is evicted if it has not been pulled within this time. Impact: if lowered, deletes cached images sooner. Default: "30d". Range: 1s to 36500d. Apply mode: hot. */
   keepPulledWithin?: Input<string>;
 }

@@ -11,6 +11,7 @@
  * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
  * - `--datasets clustered,sentences,uniform,small,node,cluster,million,scale-out,qdrant`: the data for `vectors`. The default
  *   is the first three.
+ * - `--parts pulls,filesystem,s3,tls,balancer,memory`: what `artifacts` measures.
  * - `--gibibytes N`: the size of the file that `artifacts` streams to measure memory (default and maximum 10), or of the
  *   documents that `large-store` writes to etcd (default and maximum 5).
  * - `--program FILE`: another build of the node, such as an earlier release. `kubernetes`, `inference-soak` and `large-store` ignore it.
@@ -24,7 +25,7 @@ import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import { ensureDebianPackages, ensureEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
 import { describeOverload, measureOverload } from "./overload/overload.ts";
-import { describeArtifacts, measureArtifacts } from "./artifacts/artifacts.ts";
+import { artifactPartNames, describeArtifacts, measureArtifacts } from "./artifacts/artifacts.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
 import { describeFaultTolerance, measureFaultTolerance } from "./fault-tolerance.ts";
 import { describeGrowth, measureGrowth } from "./growth.ts";
@@ -50,6 +51,7 @@ const { values } = parseArgs({
     queues: { type: "string", default: queueNames.join(",") },
     shapes: { type: "string", default: shapeNames.join(",") },
     datasets: { type: "string", default: "clustered,sentences,uniform" },
+    parts: { type: "string", default: artifactPartNames.join(",") },
     gibibytes: { type: "string", default: "10" },
     systems: { type: "string", default: "coordinator,grape,maif" },
     only: { type: "string" },
@@ -58,7 +60,10 @@ const { values } = parseArgs({
 });
 
 /** Returns the names that a comma-separated option selects. */
-function select<Name extends string>(option: "targets" | "queues" | "shapes", names: readonly Name[]): Name[] {
+function select<Name extends string>(
+  option: "targets" | "queues" | "shapes" | "parts",
+  names: readonly Name[],
+): Name[] {
   const wanted = values[option].split(",");
   const unknown = wanted.filter((name) => !names.some((known) => known === name));
   if (unknown.length > 0) throw new Error(`--${option}: ${unknown.join(", ")} is none of ${names.join(", ")}`);
@@ -117,7 +122,8 @@ if (values.only === undefined || values.only === "vectors") {
   if (!values.json) process.stdout.write(`${describeVectors(vectors)}\n`);
 }
 if (values.only === undefined || values.only === "artifacts") {
-  const artifacts = await measureArtifacts(seconds, Number(values.gibibytes), program);
+  const parts = select("parts", artifactPartNames);
+  const artifacts = await measureArtifacts(parts, seconds, Number(values.gibibytes), program);
   report["artifacts"] = artifacts;
   if (!values.json) process.stdout.write(`${describeArtifacts(artifacts)}\n`);
 }
