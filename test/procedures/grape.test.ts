@@ -35,7 +35,10 @@ test("one collection is restored from a clone, and the others keep their later w
   const langChain = new QdrantVectorStore(embeddings, { url: stack.first.url, apiKey, collectionName: "docs" });
   const procedure = { isRunning: true };
   const search = async (): Promise<void> => {
-    for (; procedure.isRunning; await delay(100)) await langChain.similaritySearch("", 1);
+    while (procedure.isRunning) {
+      await langChain.similaritySearch("", 1);
+      await delay(100);
+    }
   };
   const restore = stack.shell(steps.map(({ commands }) => commands).join(""));
   await Promise.all([search(), restore.finally(() => (procedure.isRunning = false))]);

@@ -33,7 +33,7 @@ export interface CollectionRequest {
 }
 
 export interface StoredCollection extends Collection {
-  /** True in a transaction only while this collection exists under this name. */
+  /** True in a transaction only while this collection exists under this name, unchanged. */
   readonly exists: Compare;
 }
 
@@ -283,7 +283,7 @@ export function noCollection(name: string): Compare {
   return storedAt(name, 0);
 }
 
-function putCollection(collection: Collection): Operation {
+export function putCollection(collection: Collection): Operation {
   return { operation: "put", key: collectionKey(collection.name), value: encodeCollection(collection) };
 }
 

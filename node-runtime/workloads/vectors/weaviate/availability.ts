@@ -48,9 +48,7 @@ export class Availability {
       if (majority !== undefined) return majority;
       if (Date.now() >= waitUntil) {
         const state = withAnyGraph === undefined ? "catching up" : "being repaired after a crash";
-        // A request to the Qdrant API cannot lower its consistency.
-        const advice =
-          "Retry; GET /health shows the progress. To accept stale results, set vectors.read_consistency to one";
+        const advice = "Retry, or accept stale results with consistency=one. GET /health shows the progress";
         throw new Error(`the collection's replicas are ${state}. ${advice}`);
       }
       await delay(100);
