@@ -162,10 +162,10 @@ function parseRanking(given: z.output<typeof prefetchBody>): QueryStage["ranking
     return { ...toNearest(parseTarget("query.nearest", nearest), given), mmr: options };
   }
   const [type = "empty", other] = Object.keys(query);
+  if (type !== "order_by" && !Object.hasOwn(fusionQuery.shape, type))
+    throw invalidBody("query", input.describeUnsupported(`${type.slice(0, 64)} queries`));
   if (other !== undefined) throw invalidBody("query", "must have exactly one type");
   if (type === "order_by") return parseOrder(query[type]);
-  if (!Object.hasOwn(fusionQuery.shape, type))
-    throw invalidBody("query", input.describeUnsupported(`${type.slice(0, 64)} queries`));
   const { fusion, rrf, dbsf } = parseFields(fusionQuery, query);
   const method = fusion ?? (rrf === undefined ? "dbsf" : "rrf");
   return { type: "fusion", method, k: rrf?.k ?? undefined, weights: (rrf ?? dbsf)?.weights ?? undefined };
