@@ -1,22 +1,15 @@
 /** The tasks of earlier releases, during a rolling update and after a rollback. */
 import assert from "node:assert/strict";
-import { symlink } from "node:fs/promises";
-import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { ensureOldPackage, ensureUnmarkedPackage } from "../upgrade/old-release.ts";
-import { run } from "../support/command.ts";
+import { unpackNode } from "../upgrade/unpack-node.ts";
 import { type MemberSetup, RunningCluster } from "../support/running-cluster.ts";
-import { folderFor } from "../support/temporary.ts";
-import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { assertCounts, readSlots, type Task, TaskClient } from "./support.ts";
 
 async function startOldCluster(t: TestContext, archive: string) {
-  const unpacked = folderFor(t);
-  await run("tar", ["-xf", archive], { cwd: unpacked });
-  await symlink(join(root, "node_modules"), join(unpacked, "node_modules"));
-  const old = join(unpacked, "package/dist/kit/runtime/quorumkit-node.mjs");
+  const old = await unpackNode(t, archive);
   const running = await RunningCluster.create(t, 3, {
     tasks: { heartbeat_timeout: "30m", retry: { delay: "1h", max_delay: "1h" } },
   });

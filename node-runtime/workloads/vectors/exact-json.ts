@@ -1,7 +1,7 @@
 /** JSON in which an integer beyond 2^53 is a bigint, so that 64-bit IDs and timestamps in nanoseconds keep every digit. */
 
 /** TypeScript does not declare it yet. */
-const { rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown };
+const json = JSON as JSON & { rawJSON(text: string): unknown };
 
 export function hasLongInteger(text: string): boolean {
   return /[\s:,[]-?\d{16}/.test(text);
@@ -20,6 +20,8 @@ export function stringifyExact(value: unknown): string {
     return JSON.stringify(value);
   } catch {
     // Few values have a bigint, and a replacer is slow.
-    return JSON.stringify(value, (_name, item: unknown) => (typeof item === "bigint" ? rawJSON(String(item)) : item));
+    return JSON.stringify(value, (_name, item: unknown) =>
+      typeof item === "bigint" ? json.rawJSON(String(item)) : item,
+    );
   }
 }

@@ -105,7 +105,8 @@ export function parseSearch(body: unknown): Query {
 
 /** @throws ApiProblem */
 export function parseGroups(body: unknown, parse: (body: unknown) => Query): Query {
-  const { group_by: key, group_size: size, with_lookup: _, ...rest } = parseFields(groupFields, body);
+  const { group_by: key, group_size: size, ...rest } = parseFields(groupFields, body);
+  delete rest.with_lookup;
   return { ...parse(rest), grouping: { field: parseMetadataKey(key, "group_by"), size: size ?? 3 } };
 }
 
