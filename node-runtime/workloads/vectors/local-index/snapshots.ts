@@ -41,7 +41,7 @@ export class Snapshots {
     if (memoryBytes > freeMemory)
       throw new Error(`it needs ${formatSize(memoryBytes)}, more than the memory limit allows`);
     const path = join(this.#directory, file);
-    if ((await syncAndHash(path)) !== sha256) throw new Error(`the checksum of ${file} does not match`);
+    if ((await syncAndHash(path, shape)) !== sha256) throw new Error(`the checksum of ${file} does not match`);
     const graph = new Graph(collection, shape);
     graph.load(path, JSON.parse(row[2]) as SavedGraph);
     graph.watermark = row[0];
@@ -60,7 +60,7 @@ export class Snapshots {
     const file = randomUUID() + extension;
     try {
       const state = JSON.stringify(graph.save(join(this.#directory, file)));
-      const sha256 = await syncAndHash(join(this.#directory, file));
+      const sha256 = await syncAndHash(join(this.#directory, file), shape);
       const header = JSON.stringify({ file, sha256, shape, memoryBytes } satisfies SnapshotHeader);
       await this.#database.transaction(() => {
         this.forget(number);
@@ -84,10 +84,12 @@ export class Snapshots {
   }
 }
 
-async function syncAndHash(path: string): Promise<string> {
+async function syncAndHash(path: string, shape: GraphShape): Promise<string> {
   await using file = await open(path, "r+");
   await file.sync();
   const digest = createHash("sha256");
+  // After a rollback, an earlier release must reject this graph, because it would not rescore its results.
+  if (shape.bfloat16) digest.update("bfloat16");
   const buffer = Buffer.allocUnsafe(256 * 1024);
   for (;;) {
     const { bytesRead } = await file.read(buffer);
