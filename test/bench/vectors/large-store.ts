@@ -21,8 +21,10 @@ const paddingBytes = 45_000;
 const documentBytes = 60_200;
 const batchSize = 50;
 
-/** Each member has etcd's copy and the index's. A defragmentation and a backup need one more each. */
-const copiesOnDisk = 8.5;
+/** Each member has etcd's copy and the index's. The rest is for their overhead, and a defragmentation or a backup. */
+const copiesOnDisk = 8;
+/** With less free disk space, a node rejects documents. */
+const reserveGibibytes = 10;
 
 export interface LargeStoreStep {
   step: string;
@@ -45,7 +47,7 @@ export async function measureLargeStore(
   onStep: (step: LargeStoreStep) => void,
 ): Promise<LargeStoreStep[]> {
   const { bavail, bsize } = await statfs(tmpdir());
-  const needed = copiesOnDisk * gibibytes;
+  const needed = copiesOnDisk * gibibytes + reserveGibibytes;
   assert.ok(bavail * bsize >= needed * 1024 ** 3, `${tmpdir()} needs ${needed} GiB of free disk space`);
   await using cleanup = new AsyncDisposableStack();
   const vectors = { dimension, weaviate: { enabled: false }, index: { hnsw: { m: 8, ef_construction: 32 } } };
