@@ -19,8 +19,8 @@ interface FreeSpaceOptions {
 
 /** The alarm is disarmed only below this fraction of the quota. Above it, the alarm would fire again immediately. */
 const maxQuotaRatioToDisarm = 0.95;
-/** Defragmentation reads and rewrites the entire database. */
-export const defragmentTimeoutMilliseconds = 5 * 60_000;
+/** Defragmentation reads and rewrites the entire database. This allows 6 MB/s for the largest. */
+export const defragmentTimeoutMilliseconds = 30 * 60_000;
 /** etcd compacts in batches. Compaction counts as finished once no space has been freed for this long. */
 const settleMilliseconds = 1_000;
 const pollIntervalMilliseconds = 250;

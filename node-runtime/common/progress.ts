@@ -1,5 +1,5 @@
 /** The progress counters of this process. The readiness probe reports them during startup, and commands print them. */
-import { readdir, stat } from "node:fs/promises";
+import { readdir, readFile, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { createProgressPrinter, type ProgressCounters } from "@quorumkit/schema/internal/kit/progress.ts";
@@ -59,6 +59,17 @@ export function countGrowth<Result>(name: string, prefix: string, work: Promise<
     const files = (await readdir(directory)).filter((file) => file.startsWith(basename(prefix)));
     for (const file of files) bytes += (await stat(join(directory, file))).size;
     setProgress(name, bytes);
+  });
+}
+
+/** More than loading an executable takes. */
+const baseReadBytes = 128 * 2 ** 20;
+
+/** Counts what a process reads from disk, also through a memory map. Only Linux reports that. */
+export function countDiskReads<Result>(name: string, pid: number, work: Promise<Result>): Promise<Result> {
+  return sampleDuring(work, async () => {
+    const bytes = Number(/^read_bytes: (\d+)/m.exec(await readFile(`/proc/${pid}/io`, "utf8"))?.[1]);
+    if (bytes > baseReadBytes) setProgress(name, bytes);
   });
 }
 

@@ -1,4 +1,5 @@
 /** Supervises the node's own etcd. */
+import { countDiskReads } from "../common/progress.ts";
 import type { ChildProcess, ProcessExit } from "../process/child-process.ts";
 import { type ProcessState, ProcessSupervisor, RestartRequested } from "../process/supervisor.ts";
 import type { ManagedEtcdOptions } from "./managed-etcd.ts";
@@ -94,11 +95,13 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
 
   protected async probe({ pid }: ChildProcess, exited: AbortSignal): Promise<void> {
     await recordProcess(this.plan, pid);
+    // etcd reads its whole database when it starts or has received one, which can take minutes from a cold disk.
+    const countReads = (wait: Promise<void>): Promise<void> => countDiskReads("bytes read by etcd", pid, wait);
     try {
-      await waitUntilInRaft(this.plan, pid, exited);
+      await countReads(waitUntilInRaft(this.plan, pid, exited));
       this.#memberId = parseMemberId(await fetchEtcdMetrics(this.plan, pid).catch(() => "")) ?? this.#memberId;
       this.setState({ phase: "running", serving: false, pid });
-      await waitUntilServing(this.plan, this.log, exited);
+      await countReads(waitUntilServing(this.plan, this.log, exited));
       this.setState({ ...this.state, phase: "running", serving: true, pid });
       this.log.info({ pid, restarts: this.restarts }, "etcd is serving");
     } catch (error) {
