@@ -1,5 +1,5 @@
 /** Maintenance of the running local etcd: probing, restarting, compacting, and recovering from an exceeded quota. */
-import { measureDefragmentation } from "../etcd/database-file.ts";
+import { isDefragmenting } from "../etcd/database-file.ts";
 import type { ManagedEtcd } from "../etcd/supervisor.ts";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import { hasAlarm } from "../store/etcd/alarms.ts";
@@ -89,7 +89,8 @@ export class EtcdMaintenance {
   readonly #options: EtcdMaintenanceOptions;
   readonly #unsubscribe: () => void;
   #unresponsiveSince: number | undefined;
-  #defragmentedBytes = 0;
+  /** Whether a defragmentation was seen since etcd has last responded. It ends by opening the new file, which is slow too. */
+  #isDefragmenting = false;
   #plannedRestarts = 0;
 
   constructor(options: EtcdMaintenanceOptions) {
@@ -106,11 +107,10 @@ export class EtcdMaintenance {
     const { etcd } = this.#options;
     if (etcd.state.phase !== "running" || !etcd.state.serving) return { state: "exited" };
     if (this.#unresponsiveSince === undefined) return { state: "responsive" };
-    // A restart would abort a defragmentation, which can take minutes. The time counts from its latest progress.
-    const bytes = measureDefragmentation(etcd.plan);
-    if (bytes !== this.#defragmentedBytes) this.#unresponsiveSince = performance.now();
-    this.#defragmentedBytes = bytes;
-    return { state: "unresponsive", milliseconds: performance.now() - this.#unresponsiveSince };
+    // A restart would abort a defragmentation, so the time that it may take does not count.
+    this.#isDefragmenting ||= isDefragmenting(etcd.plan);
+    const excused = this.#isDefragmenting ? defragmentTimeoutMilliseconds : 0;
+    return { state: "unresponsive", milliseconds: Math.max(0, performance.now() - this.#unresponsiveSince - excused) };
   }
 
   /** Whether this member reports the NOSPACE alarm, which blocks all writes. */
@@ -207,5 +207,6 @@ export class EtcdMaintenance {
   #trackResponsiveness(unresponsive: boolean): void {
     if (!unresponsive) this.#unresponsiveSince = undefined;
     else this.#unresponsiveSince ??= performance.now();
+    this.#isDefragmenting &&= unresponsive;
   }
 }

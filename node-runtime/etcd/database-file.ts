@@ -19,14 +19,12 @@ export function isTooLargeToHash(plan: Location): boolean {
   return (statSync(join(getDirectory(plan), "db"), { throwIfNoEntry: false })?.size ?? 0) > maxHashedBytes;
 }
 
-/** Returns the size of the copy that a defragmentation is writing, or 0. */
-export function measureDefragmentation(plan: Location): number {
-  const directory = getDirectory(plan);
+/** etcd removes the copy of an interrupted defragmentation when it starts. */
+export function isDefragmenting(plan: Location): boolean {
   try {
-    const copies = readdirSync(directory).filter((file) => file.startsWith("db.tmp."));
-    return copies.reduce((sum, file) => sum + statSync(join(directory, file)).size, 0);
+    return readdirSync(getDirectory(plan)).some((file) => file.startsWith("db.tmp."));
   } catch {
-    // The copy has just replaced the database, or the disk has failed.
-    return 0;
+    // The disk has failed.
+    return false;
   }
 }
