@@ -5,11 +5,7 @@ config:
     name: grape
     system: grape
     members: 3
-    # Holds 2 GiB of documents, to match the memory limit. See docs/grape.md#choosing-a-cluster.
-    vectors:
-      weaviate: { enabled: false }
     consensus:
-      quota: 4Gi
       # The containers share disks and CPUs, so elections wait longer than on a LAN.
       election_timeout: 1s
       heartbeat_interval: 100ms

@@ -9,11 +9,7 @@ config:
     name: grape
     system: grape
     members: 3
-    # Holds 2 GiB of documents, to match the memory limit. See docs/grape.md#choosing-a-cluster.
-    vectors:
-      weaviate: { enabled: false }
     consensus:
-      quota: 4Gi
       # The members may share a disk, so elections wait longer than on a LAN.
       election_timeout: 2s
       heartbeat_interval: 200ms

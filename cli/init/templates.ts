@@ -99,8 +99,7 @@ const kubernetesConfig = `  # Otherwise the default Kubernetes provider deletes 
 `;
 
 function stackFile({ name, system, target }: ProjectPlan): string {
-  const ownOptions = target === "single-node" ? [] : (getWorkload(system).system.newClusterOptions ?? []);
-  const options = [...ownOptions, ...templates[target].options].map((line) => `    ${line}\n`).join("");
+  const options = templates[target].options.map((line) => `    ${line}\n`).join("");
   return `# yaml-language-server: $schema=node_modules/quorumkit/dist/kit/schema/generated/stack.schema.json
 config:
 ${target === "kubernetes" ? kubernetesConfig : ""}  quorumkit:cluster:

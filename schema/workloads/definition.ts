@@ -18,8 +18,6 @@ export interface SystemDefinition<Name extends string = string> {
   summary: string;
   /** Lists the system before the others, which follow the order of the registry. */
   listedFirst?: true;
-  /** Lines that `quorumkit init` adds for a cluster. As defaults, they would change existing stacks. */
-  newClusterOptions?: readonly string[];
   /** Whether nodes transfer files to each other over libp2p. */
   movesFiles: boolean;
   /** Prefix of its metric names. */

@@ -26,7 +26,7 @@ const options = {
     ]),
   ),
   security: { auth: { enabled: true }, api_keys: [{ name: "app", permissions: ["writer"] }] },
-  vectors: { dimension, weaviate: { enabled: true, offload_after: "1s" } },
+  vectors: { dimension, weaviate: { offload_after: "1s" } },
 };
 
 test("documents written through the load balancer survive the growth to three members, and the loss of one", async (t) => {

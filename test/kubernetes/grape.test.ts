@@ -32,7 +32,7 @@ const options = {
   ),
   load_balancer: { rate_limits: { search: { requests_per_second: 10_000, burst: 1_000 } } },
   security: { auth: { enabled: true }, api_keys: [{ name: "app", permissions: ["writer"] }] },
-  vectors: { dimension, weaviate: { enabled: true, offload_after: "1s" } },
+  vectors: { dimension, weaviate: { offload_after: "1s" } },
 };
 
 async function up(changes: Changes = {}): Promise<void> {

@@ -5,11 +5,6 @@ export const system: SystemDefinition<"grape"> = {
   name: "grape",
   title: "Grape Vector Database",
   summary: "vector database",
-  newClusterOptions: [
-    "# Holds 5 GiB of documents. For more, enable Weaviate before you deploy; see docs/grape.md#choosing-a-cluster.",
-    "vectors: { weaviate: { enabled: false } }",
-    "consensus: { quota: 10Gi }",
-  ],
   movesFiles: false,
   metricPrefix: "grape_",
   job: "grape-cluster",
