@@ -504,7 +504,7 @@ export interface ConsensusArgs {
   clusterSize?: Input<number>;
   /** Number of Raft log entries after which etcd takes a snapshot. Default: 1000. Range: 100 to 1000000. Unit: entries. Apply mode: rolling. */
   snapshotThreshold?: Input<number>;
-  /** Number of revisions that compaction keeps, so that a watch can start from a past revision. Fewer are kept if they are large: on etcd, if they would fill half of the quota; on SQLite, if they exceed both an average of 10 kB each and the size of the live data. Members also keep up to 5000 of them (at most the size of the quota) in memory for lagging followers. Default: 10000. Range: 1000 to 10000000. Unit: revisions. Apply mode: rolling. */
+  /** Number of revisions that compaction keeps, so that a watch can start from a past revision. Fewer are kept if they are large: on etcd, if they would fill half of the quota; on SQLite, if they exceed both an average of 10 kB each and the size of the live data. Members also keep 500 to 5000 of them in memory for lagging followers, depending on the quota and the memory limit. Default: 10000. Range: 1000 to 10000000. Unit: revisions. Apply mode: rolling. */
   maxLogSize?: Input<number>;
   /** Maximum number of client writes in one etcd transaction. The embedded store ignores it. Default: 100. Range: 1 to 128. Unit: operations. Apply mode: rolling. */
   maxBatchSize?: Input<number>;
