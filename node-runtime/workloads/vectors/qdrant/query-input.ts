@@ -105,7 +105,8 @@ export function parseSearch(body: unknown): Query {
 
 /** @throws ApiProblem */
 export function parseGroups(body: unknown, parse: (body: unknown) => Query): Query {
-  const { group_by: key, group_size: size, with_lookup: _, ...rest } = parseFields(groupFields, body);
+  const { group_by: key, group_size: size, ...rest } = parseFields(groupFields, body);
+  delete rest.with_lookup;
   return { ...parse(rest), grouping: { field: parseMetadataKey(key, "group_by"), size: size ?? 3 } };
 }
 
@@ -162,10 +163,10 @@ function parseRanking(given: z.output<typeof prefetchBody>): QueryStage["ranking
     return { ...toNearest(parseTarget("query.nearest", nearest), given), mmr: options };
   }
   const [type = "empty", other] = Object.keys(query);
+  if (type !== "order_by" && !Object.hasOwn(fusionQuery.shape, type))
+    throw invalidBody("query", input.describeUnsupported(`${type.slice(0, 64)} queries`));
   if (other !== undefined) throw invalidBody("query", "must have exactly one type");
   if (type === "order_by") return parseOrder(query[type]);
-  if (!Object.hasOwn(fusionQuery.shape, type))
-    throw invalidBody("query", input.describeUnsupported(`${type.slice(0, 64)} queries`));
   const { fusion, rrf, dbsf } = parseFields(fusionQuery, query);
   const method = fusion ?? (rrf === undefined ? "dbsf" : "rrf");
   return { type: "fusion", method, k: rrf?.k ?? undefined, weights: (rrf ?? dbsf)?.weights ?? undefined };
