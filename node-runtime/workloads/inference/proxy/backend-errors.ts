@@ -73,7 +73,12 @@ export function parseError(text: string): BackendError {
   if (!isMap(body)) return { message: "", fields: {} };
   const { error } = isMap(body["response"]) ? body["response"] : body;
   const source = isMap(error) ? error : body;
-  const given = [error, source["message"], source["detail"]].find((value) => typeof value === "string") ?? "";
+  // FastAPI's `detail` is a list for an invalid request.
+  const { detail } = source;
+  const given =
+    [error, source["message"], Array.isArray(detail) ? JSON.stringify(detail) : detail].find(
+      (value) => typeof value === "string",
+    ) ?? "";
   // Ollama wraps the error bodies of llama.cpp's server.
   if (given.startsWith('{"error"')) return parseError(given);
   const fields: Record<string, string | number> = {};
@@ -93,6 +98,19 @@ const requestErrorNames =
 export function blamesRequest({ fields: { type, code } }: BackendError): boolean {
   const names = /^\d{3}$/.test(String(code)) ? [code] : [code, type];
   return names.some((name) => requestErrorNames.test(String(name)));
+}
+
+/** Hosted APIs reject a prompt with 403 too. */
+export function isModerated({ message, fields: { code = "" } }: BackendError): boolean {
+  return /\bflagged\b|moderation|content.(?:policy|filter)/i.test(`${code} ${message}`);
+}
+
+/**
+ * Ollama returns 503 if its queue is full, a hosted API 429 at its rate limit, and Anthropic's 529.
+ * @param name a status, or the code or type of an error
+ */
+export function isOverload(name: string | number | undefined): boolean {
+  return /^(?:429|503|529|overloaded_error|rate_limit_(?:error|exceeded))$/.test(String(name));
 }
 
 /** A backend's error for which the request is at fault. The client gets its type, code and redacted message. */

@@ -11,6 +11,8 @@ import {
   BackendRejection,
   blamesRequest,
   getErrorKind,
+  isModerated,
+  isOverload,
   parseError,
   redact,
 } from "./backend-errors.ts";
@@ -64,13 +66,13 @@ export function nodeFailure(status: number, body: string): Failure {
  * @returns undefined if the client should get it unchanged
  */
 export function responseFailure(status: number, body: string): Failure | undefined {
+  const error = parseError(body);
+  if (status === 403 && isModerated(error)) return requestFailure(error, "its moderation rejected the request");
   // The body is not logged, because it may quote the key.
   if (isDenied(status))
     return { outcome: { kind: "denied", status }, retry: "error-answer", cause: `responded with ${status}` };
   const cause = `responded with ${status}: ${body.slice(0, 2_000)}`;
-  // Ollama returns 503 if its queue is full, and a hosted API 429 at its rate limit.
-  if (status === 503 || status === 429) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
-  const error = parseError(body);
+  if (isOverload(status)) return overloadFailure(cause);
   if (status === 404 && namesMissingObject(error)) return undefined;
   // Servers mention the model if it is missing, and respond to an unknown path with a generic message.
   if (status === 405 || (status === 404 && !/model/i.test(body))) return missingRoute(status, cause);
@@ -122,7 +124,15 @@ export function requestFailure(error: BackendError, cause: string): Failure {
 
 /** Classifies an error record in a stream. */
 export function recordFailure(data: string): Failure {
-  return classifyError(parseError(data), `sent an error in its stream: ${data.slice(0, 2_000)}`);
+  const error = parseError(data);
+  const cause = `sent an error in its stream: ${data.slice(0, 2_000)}`;
+  return [error.fields["code"], error.fields["type"]].some(isOverload)
+    ? overloadFailure(cause)
+    : classifyError(error, cause);
+}
+
+function overloadFailure(cause: string): Failure {
+  return { outcome: { kind: "overloaded" }, retry: "busy", cause };
 }
 
 /** Only errors that are clearly the backend's own count against it. A known message takes precedence over the code. */

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { backend, json, post, startGateway, startStubBackend } from "../testing/gateway.ts";
+import { responseFailure } from "./failure.ts";
 
 async function prepare(t: TestContext) {
   const [rejecting, good] = await Promise.all([startStubBackend(t, json({})), startStubBackend(t, json({}))]);
@@ -64,4 +65,23 @@ test("a backend at its rate limit counts as overloaded", async (t) => {
   const { rejecting, send } = await prepare(t);
   rejecting.handler = json({ error: { message: "Rate limit reached" } }, 429);
   assert.deepEqual((await send()).outcomes, ["overloaded", "succeeded"]);
+});
+
+test("a 403 from a backend's moderation is the client's error", async (t) => {
+  const { rejecting, send } = await prepare(t);
+  rejecting.handler = json({ error: { code: 403, message: "Your input was flagged for harassment" } }, 403);
+  const { text, ...rest } = await send();
+  assert.deepEqual(rest, { status: 400, outcomes: ["neutral"] });
+  assert.match(text, /flagged for harassment/);
+});
+
+test("an overload fails over if it is a status, and if it is the first event of a stream", async (t) => {
+  assert.equal(responseFailure(529, "")?.retry, "busy");
+  for (const error of [{ code: 503 }, { code: "429" }, { type: "overloaded_error" }]) {
+    const { rejecting, gateway } = await prepare(t);
+    rejecting.handler = (_request, response) => void response.end(`data: ${JSON.stringify({ error })}\n\n`);
+    await post(gateway, "/v1/responses", { model: "tiny", input: "a", stream: true });
+    const outcomes = gateway.scheduler.outcomes.splice(0).map(({ outcome }) => outcome.kind);
+    assert.deepEqual([outcomes[0], outcomes.length], ["overloaded", 2]);
+  }
 });

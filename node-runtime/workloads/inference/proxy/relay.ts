@@ -119,7 +119,9 @@ export class Relay implements PlacementRequest, ResponseListener<PlacedAttempt>,
     }
     if (this.#chosen !== undefined && !this.#meter.charge()) {
       this.#cancel(neutral);
-      this.#chosen.delivery?.interrupt("the API key has exhausted its daily token quota (UTC)");
+      this.#chosen.delivery?.interrupt(
+        new ApiProblem("quota-exceeded", "the API key has exhausted its daily token quota (UTC)"),
+      );
       this.#finish(this.#chosen.status);
       return;
     }
