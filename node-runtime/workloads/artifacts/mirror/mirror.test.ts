@@ -26,14 +26,21 @@ async function listen(t: TestContext, server: Server): Promise<string> {
 /** Starts a registry that requires a token, and that denies the requests that match `failing`. */
 async function startUpstream(t: TestContext) {
   const origin = (await startClockedNode(t)).client;
-  const upstream = { failing: /^$/, status: 403, requests: [] as string[], token: "t" };
+  const upstream = {
+    failing: /^$/,
+    status: 403,
+    requests: [] as string[],
+    credentials: new Set<unknown>(),
+    token: "t",
+  };
   const server = createServer((request, response) => {
     const { method = "", url: path = "", headers } = request;
     if (path.startsWith("/v2/") && headers.authorization === undefined) {
-      response.writeHead(401, { "www-authenticate": `Bearer realm="${url}/token"` }).end();
+      response.writeHead(401, { "www-authenticate": `Basic realm="other", Bearer realm="${url}/token"` }).end();
       return;
     }
     upstream.requests.push(`${method} ${path}`);
+    upstream.credentials.add(headers.authorization);
     if (path.startsWith("/token")) response.end(JSON.stringify({ token: upstream.token }));
     else if (headers.authorization !== `Bearer ${upstream.token}`) response.writeHead(upstream.status).end();
     else if (upstream.failing.test(`${method} ${path}`)) response.writeHead(upstream.status).end();
@@ -119,6 +126,17 @@ test("behind a redirect, only a registry's 404 deletes a tag", async (t) => {
   target = cdn;
   await client.expect(424, "GET", `/v2/${name}/manifests/deleted`);
   await client.pull(name, "kept");
+});
+
+test("a registry behind a redirect issues one anonymous token, and never gets the credential", async (t) => {
+  const { origin, upstream, url: target } = await startUpstream(t);
+  const front = createServer(({ url = "" }, response) => response.writeHead(307, { location: target + url }).end());
+  const upstreams = [{ registry: "up.test", url: await listen(t, front), username: "user", password: "secret" }];
+  const { client } = await startClockedNode(t, { upstreams });
+  await origin.pushImage("app", "v1");
+  await client.pull(name, "v1");
+  assert.equal(upstream.requests.filter((request) => request.includes("/token")).length, 1);
+  assert.deepEqual([...upstream.credentials], [undefined, "Bearer t"]);
 });
 
 test("an upstream that refuses HEAD is asked with GET, unless it is overloaded", async (t) => {

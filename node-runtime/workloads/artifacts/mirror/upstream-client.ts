@@ -21,6 +21,7 @@ interface Result {
   readonly response: UpstreamResponse;
   /** Whether the response comes from a different origin. */
   readonly isRedirected: boolean;
+  readonly url: URL;
 }
 
 const accept = [
@@ -30,6 +31,7 @@ const accept = [
   "application/vnd.docker.distribution.manifest.v2+json",
   "*/*",
 ].join(", ");
+const bearer = /\bBearer /i;
 const maxRedirects = 5;
 /** The token specification's default. */
 const defaultTokenSeconds = 60;
@@ -141,10 +143,12 @@ export class UpstreamClient {
         result = await this.#follow(method, url, undefined, signal);
       }
       const { response, isRedirected } = result;
-      if (response.statusCode !== 401 || isRedirected) return result;
-      await response.body.dump();
-      if (this.#ecrLogin?.authorization === sent) this.#ecrLogin = undefined;
+      if (response.statusCode !== 401) return result;
       const challenge = String(response.headers["www-authenticate"]);
+      if (isRedirected && !bearer.test(challenge)) return result;
+      await response.body.dump();
+      if (isRedirected) return await this.#sendAnonymously(method, result.url, repository, challenge, signal);
+      if (this.#ecrLogin?.authorization === sent) this.#ecrLogin = undefined;
       const logIn = (): Promise<string | undefined> =>
         this.#authenticate(challenge, repository, AbortSignal.timeout(loginMilliseconds));
       // A concurrent request may have received a new token meanwhile.
@@ -154,6 +158,23 @@ export class UpstreamClient {
     } catch (error) {
       throw error instanceof ApiProblem ? error : this.fail("cannot be reached", error);
     }
+  }
+
+  /** A vanity domain redirects to a registry with a token service of its own, which must not get the credential. */
+  async #sendAnonymously(
+    method: Method,
+    url: URL,
+    repository: string,
+    challenge: string,
+    signal: AbortSignal,
+  ): Promise<Result> {
+    const remote = /^\/v2\/(.+)\/(?:manifests|blobs|referrers|tags)\//.exec(url.pathname)?.[1] ?? repository;
+    const key = `${url.origin}/${remote}`;
+    const logIn = (): Promise<string> =>
+      this.#requestToken(challenge, remote, key, undefined, AbortSignal.timeout(loginMilliseconds));
+    const authorization =
+      this.#authorizations.get(key) ?? (await withDeadline(share(this.#logins, key, logIn), signal));
+    return { ...(await this.#follow(method, url, authorization, signal)), isRedirected: true };
   }
 
   async #follow(method: Method, first: URL, authorization: string | undefined, signal: AbortSignal): Promise<Result> {
@@ -167,7 +188,7 @@ export class UpstreamClient {
       const response = await request(url, { dispatcher: this.#agent, method, headers, signal });
       const { location } = response.headers;
       if (Math.floor(response.statusCode / 100) !== 3 || typeof location !== "string")
-        return { response, isRedirected };
+        return { response, isRedirected, url };
       await response.body.dump();
       url = new URL(location, url);
     }
@@ -195,11 +216,22 @@ export class UpstreamClient {
   /** @returns the `Authorization` header that answers a challenge */
   async #authenticate(challenge: string, repository: string, signal: AbortSignal): Promise<string | undefined> {
     const basic = await this.#getCredential(signal);
-    const field = (name: string): string | undefined => new RegExp(`\\b${name}="([^"]*)"`, "i").exec(challenge)?.[1];
-    if (!/\bBearer /i.test(challenge)) {
-      this.#authorizations.set(repository, basic);
-      return basic;
-    }
+    if (bearer.test(challenge)) return this.#requestToken(challenge, repository, repository, basic, signal);
+    this.#authorizations.set(repository, basic);
+    return basic;
+  }
+
+  /** @param key under which the token is cached */
+  async #requestToken(
+    challenge: string,
+    repository: string,
+    key: string,
+    basic: string | undefined,
+    signal: AbortSignal,
+  ): Promise<string> {
+    // Another challenge may come first.
+    const parameters = challenge.slice(challenge.search(bearer));
+    const field = (name: string): string | undefined => new RegExp(`\\b${name}="([^"]*)"`, "i").exec(parameters)?.[1];
     const realm = new URL(field("realm") ?? "");
     const service = field("service");
     if (service !== undefined) realm.searchParams.set("service", service);
@@ -211,7 +243,7 @@ export class UpstreamClient {
     if (typeof token !== "string") throw this.fail("has sent no token");
     // An expired token only costs another challenge.
     const ttl = 1000 * (typeof seconds === "number" && seconds >= 1 ? Math.floor(seconds) : defaultTokenSeconds);
-    this.#authorizations.set(repository, `Bearer ${token}`, { ttl });
+    this.#authorizations.set(key, `Bearer ${token}`, { ttl });
     return `Bearer ${token}`;
   }
 }
