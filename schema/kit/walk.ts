@@ -197,7 +197,7 @@ export function typeOf(schema: z.core.$ZodType): string {
   if (inner instanceof z.ZodRecord) return `map of ${typeOf(inner.def.valueType)}`;
   if (inner instanceof z.ZodObject || inner instanceof z.ZodDiscriminatedUnion) return "section";
   if (inner instanceof z.ZodUnion) return [...new Set(inner.def.options.map(typeOf))].join(" or ");
-  return "string";
+  return inner instanceof z.ZodUnknown ? "any value" : "string";
 }
 
 function isInteger(schema: z.ZodNumber): boolean {

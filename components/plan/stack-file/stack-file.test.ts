@@ -226,6 +226,15 @@ test("values are accepted in the types that pulumi config set --path writes", ()
   });
 });
 
+test("the values of a key's filters keep their types", () => {
+  const filter = { tenant: 42, public: true, name: "7" };
+  const key = { name: "a", permissions: ["writer"], filter, write_filter: filter };
+  const written = { name: "a", system: "grape", security: { auth: { enabled: true }, api_keys: [key] } };
+  assert.partialDeepStrictEqual(read(JSON.stringify(written), written).args, {
+    security: { apiKeys: [{ filter, writeFilter: filter }] },
+  });
+});
+
 test("a value is rejected if its conversion would be a guess", () => {
   const base = { name: "a", system: "coordinator" };
   for (const [source, region] of [
