@@ -1,6 +1,6 @@
 /** Parses metadata filters, of requests and of API keys. Anything unclear is an error, because a misread filter could delete the wrong documents. */
 import { isMap } from "../../kit/maps.ts";
-import { parseDate, toDateField } from "./dates.ts";
+import { parseDate, toDateField, toIntegerTerm } from "./dates.ts";
 
 export type Scalar = string | number | boolean | null;
 
@@ -44,6 +44,21 @@ export function mapConditions(filter: Filter, convert: (condition: FieldConditio
   if ("filters" in filter) return { ...filter, filters: filter.filters.map((part) => mapConditions(part, convert)) };
   if (filter.operator === "not") return { operator: "not", filter: mapConditions(filter.filter, convert) };
   return "field" in filter ? convert(filter) : filter;
+}
+
+/** Splits values into those that are indexed under the field, and the integers beyond 2^53, which have a field of their own. */
+export function toValueLists(
+  field: string,
+  values: readonly (Scalar | bigint)[],
+): { field: string; values: Scalar[] }[] {
+  const terms = values.filter((value) => typeof value === "bigint").map((value) => toIntegerTerm(field, value));
+  const long = terms.slice(0, 1).map(([name]) => ({ field: name, values: terms.map(([, digits]) => digits) }));
+  return [{ field, values: values.filter((value) => typeof value !== "bigint") }, ...long];
+}
+
+export function hasAnyValue(field: string, values: readonly (Scalar | bigint)[]): Filter {
+  const filters = toValueLists(field, values).map((list): Filter => ({ operator: "in", ...list }));
+  return filters.length === 1 ? (filters[0] as Filter) : { operator: "or", filters };
 }
 
 /** Counts the values and IDs that a filter lists. */

@@ -26,9 +26,10 @@ const requestFields = {
 
 /** A number, or a date in microseconds. */
 export const orderStart = z
-  .union([z.number(), z.string()])
+  .custom<unknown>()
+  .meta({ type: ["number", "string"] })
   .transform((value) => (typeof value === "string" ? parseDate(value) : value))
-  .pipe(z.number("must be a number or an ISO 8601 date"));
+  .pipe(z.union([z.number(), z.bigint()], "must be a number or an ISO 8601 date"));
 
 const stage = z.strictObject({
   query: fields.text.min(1, "must not be empty").max(32_768).optional(),
@@ -92,7 +93,7 @@ export function parseSearch(
 ): SearchRequest & { collection: string | undefined } {
   const given: z.output<typeof searchBodies.metadata> = fields.parseFields(
     searchBodies[metadataField],
-    fields.parseJsonBody(body),
+    body.includes("start_from") ? fields.parseExactBody(body) : fields.parseJsonBody(body),
   );
   const { collection, offset, group_by: field, group_size: size } = given;
   if (field === undefined && size !== undefined) throw invalidBody("group_size", "needs group_by");

@@ -5,13 +5,13 @@ import {
   isDateField,
   parseDate,
   toDateField,
-  toIntegerTerm,
 } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
 import {
   allOf,
   checkScalar,
   countValues,
   filterLimits,
+  hasAnyValue,
   listConditions,
   mapConditions,
 } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
@@ -149,20 +149,15 @@ function parseMatch(field: string, value: unknown, path: string): Filter {
     throw invalidBody(at, `must be a string of at most ${filterLimits.textLength} characters`);
   }
   const items = name === "value" ? [operand] : readList(operand, at);
-  const isLong = (item: unknown): item is bigint => typeof item === "bigint" && name !== "except";
-  const values = items
-    .filter((item) => !isLong(item))
-    .map((item) => {
-      const isValid = typeof item === "string" || typeof item === "boolean" || Number.isInteger(item);
-      const fault =
-        checkScalar(item) ?? (isValid ? undefined : `must be a string, an integer or a boolean, got ${quote(item)}`);
-      if (fault !== undefined) throw invalidBody(at, fault);
-      return item as Scalar;
-    });
-  if (name === "except") return { operator: "except", field, values };
-  const terms = items.filter(isLong).map((item) => toIntegerTerm(field, item));
-  const long = terms.map(([term, digits]): Filter => ({ operator: "in", field: term, values: [digits] }));
-  return anyOf([{ operator: "in", field, values }, ...long]) as Filter;
+  const values = items.map((item) => {
+    if (typeof item === "bigint" && name !== "except") return item;
+    const isValid = typeof item === "string" || typeof item === "boolean" || Number.isInteger(item);
+    const fault =
+      checkScalar(item) ?? (isValid ? undefined : `must be a string, an integer or a boolean, got ${quote(item)}`);
+    if (fault !== undefined) throw invalidBody(at, fault);
+    return item as Scalar;
+  });
+  return name === "except" ? { operator: "except", field, values: values as Scalar[] } : hasAnyValue(field, values);
 }
 
 function parseRange(field: string, value: unknown, path: string): Filter {

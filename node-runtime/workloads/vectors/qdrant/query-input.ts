@@ -86,7 +86,7 @@ const fusionQuery = z.strictObject({
 const orderBy = z.strictObject({
   key: z.unknown(),
   direction: z.enum(["asc", "desc"]).nullish(),
-  start_from: z.preprocess((value) => (typeof value === "bigint" ? Number(value) : value), orderStart.nullish()),
+  start_from: orderStart.nullish(),
 });
 
 /** @throws ApiProblem */

@@ -1,6 +1,7 @@
 /** Runs one query. */
 import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
+import { stringifyExact } from "../exact-json.ts";
 import { toBytes } from "../layout.ts";
 import { Pacer } from "../pacer.ts";
 import { collectionNotFound, invalidBody, tooManyResults } from "../problems.ts";
@@ -45,7 +46,7 @@ export async function runQuery(
     // Qdrant's score for Euclid is the distance, so lower is better.
     const rendered = render(point, hasScores ? (collection.distance === "l2" ? distance : score) : undefined);
     const open =
-      group === undefined || group === points[at - 1]?.group ? "" : `{"id":${JSON.stringify(group)},"hits":[`;
+      group === undefined || group === points[at - 1]?.group ? "" : `{"id":${stringifyExact(group)},"hits":[`;
     const close = group === undefined || group === points[at + 1]?.group ? "" : "]}";
     results.add(open + rendered + close);
     if (pacer.isDue) await pacer.pause();
@@ -142,7 +143,7 @@ async function search(
   const options = { ...stage, offset, grouping, view: toDocumentView(query.view.includeVector) };
   // No native request has such a body, so the two APIs cannot share a cached result by accident.
   const identity = JSON.stringify(options, (_name, value: unknown) =>
-    ArrayBuffer.isView(value) ? toBytes(value).toString("base64") : value,
+    ArrayBuffer.isView(value) ? toBytes(value).toString("base64") : typeof value === "bigint" ? `${value}n` : value,
   );
   const { collection, results } = await searcher.search(
     scope,

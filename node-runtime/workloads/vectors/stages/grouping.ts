@@ -1,9 +1,9 @@
 /** Finds the best groups of documents that share a value, and the best documents of each, such as the best chunks of each file. */
-import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
+import { allOf, hasAnyValue, toValueLists } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { Filter } from "../types.ts";
 import type { Grouping, Ranked, StageSource } from "./types.ts";
 
-type GroupId = string | number;
+type GroupId = NonNullable<Ranked["group"]>;
 type Groups = Map<GroupId, Ranked[]>;
 
 export interface GroupSearch extends Grouping {
@@ -39,14 +39,17 @@ export async function searchGroups(search: GroupSearch): Promise<Ranked[]> {
     if (hits.length < depth) break;
     incomplete.push(...[...groups].slice(known).flatMap(([id, members]) => (members.length < size ? id : [])));
     filter = allOf([
-      { operator: "except", field, values: [...groups.keys()] },
+      {
+        operator: "or",
+        filters: toValueLists(field, listIndexed(groups)).map((list) => ({ operator: "except", ...list })),
+      },
       { operator: "not", filter: { operator: "ids", ids: [...ungrouped] } },
     ]);
   }
   while (incomplete.length > 0) {
     // With so few groups, each search fills one or finds all their documents.
     const values = incomplete.slice(0, Math.floor(depth / size));
-    const hits = await rank({ operator: "in", field, values });
+    const hits = await rank(hasAnyValue(field, values));
     const refilled: Groups = new Map();
     await collect({ ...search, limit: values.length }, hits, refilled, new Set(values));
     for (const [id, members] of refilled) groups.set(id, members);
@@ -86,6 +89,11 @@ async function collect(
   return ungrouped;
 }
 
+/** An integer beyond 2^53 is indexed both exactly and rounded. */
+function listIndexed(groups: Groups): GroupId[] {
+  return [...groups.keys()].flatMap<GroupId>((id) => (typeof id === "bigint" ? [id, Number(id)] : [id]));
+}
+
 function isGroupId(value: unknown): value is GroupId {
-  return typeof value === "string" || Number.isSafeInteger(value);
+  return typeof value === "string" || typeof value === "bigint" || Number.isSafeInteger(value);
 }

@@ -12,6 +12,11 @@ import type { Order, Ranked, StageSource } from "./types.ts";
 /** Reading this many further documents is cheaper than more steps of the search. */
 const maxSurplus = 200;
 
+/** The index rounds integers beyond 2^53, so their order needs all documents with the same rounded value. This is twice as many as 64 bits can have. */
+const maxRoundedAlike = 4_096;
+
+type Value = NonNullable<Ranked["order_value"]>;
+
 /**
  * Equal values are in the order of the IDs.
  * @param isDistinct whether a document appears only for its first value, instead of once for each
@@ -26,7 +31,7 @@ export async function rankByField(
   const { field, isDescending } = order;
   // Multiplied by the sign, the values are ascending.
   const sign = isDescending ? -1 : 1;
-  const start = order.start === undefined ? -Number.MAX_VALUE : sign * order.start;
+  const start = order.start === undefined ? -Number.MAX_VALUE : sign * Number(order.start);
   const listUpTo = (end: number, limit: number): Promise<string[]> => {
     const bounds: Bound[] = [
       { operator: ">=", value: isDescending ? -end : start },
@@ -35,21 +40,25 @@ export async function rankByField(
     const filters = [field, toDateField(field)].map((name): Filter => ({ operator: "range", field: name, bounds }));
     return source.listIds(allOf([filter, { operator: "or", filters }]), limit);
   };
-  const hits: (Ranked & { order_value: number })[] = [];
-  for await (const { id, values } of source.readField(await findFirst(listUpTo, start, count), field)) {
-    const numbers = [...values.scalars.filter((value) => typeof value === "number"), ...values.dates];
-    const own = [...new Set(numbers)].filter((value) => sign * value >= start);
-    const shown = isDistinct ? own.sort((left, right) => sign * (left - right)).slice(0, 1) : own;
+  const compare = (left: Value, right: Value): number => sign * (Number(left > right) - Number(left < right));
+  const hits: (Ranked & { order_value: Value })[] = [];
+  const keepFirst = (): void => {
+    hits.sort((left, right) => compare(left.order_value, right.order_value) || compareKeys(left.id, right.id));
+    hits.splice(count);
+  };
+  // The documents just before such a start are in the range too.
+  const wanted = Math.abs(Number(order.start ?? 0)) > Number.MAX_SAFE_INTEGER ? count + maxRoundedAlike : count;
+  for await (const { id, values } of source.readField(await findFirst(listUpTo, start, wanted), field)) {
+    const numbers = values.scalars.filter((value) => typeof value === "number" || typeof value === "bigint");
+    const own = [...new Set([...numbers, ...values.dates])].filter(
+      (value) => compare(value, order.start ?? value) >= 0,
+    );
+    const shown = isDistinct ? own.sort(compare).slice(0, 1) : own;
     hits.push(...shown.map((value) => ({ id, score: 1, order_value: value })));
     if (hits.length > 4 * (count + maxSurplus)) keepFirst();
   }
   keepFirst();
   return hits;
-
-  function keepFirst(): void {
-    hits.sort((left, right) => sign * (left.order_value - right.order_value) || compareKeys(left.id, right.id));
-    hits.splice(count);
-  }
 }
 
 /** Returns IDs that include those of the first `count` documents. */
@@ -68,5 +77,8 @@ async function findFirst(
     if (ids.length < count) low = { key, ids };
     else high = { key, ids };
   }
+  const end = fromSortKey(high.key);
+  if (high.ids.length === limit && Math.abs(end) > Number.MAX_SAFE_INTEGER)
+    high.ids = await listUpTo(end, limit + maxRoundedAlike);
   return [...new Set([...low.ids, ...high.ids])];
 }

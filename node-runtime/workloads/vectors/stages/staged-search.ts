@@ -1,5 +1,5 @@
 /** Runs a search that takes several queries of the engine. The stages rank only IDs, and the final documents are read once. */
-import { isDateField, fromDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
+import { toDateField } from "@quorumkit/schema/internal/workloads/vectors/dates.ts";
 import { allOf } from "@quorumkit/schema/internal/workloads/vectors/filter.ts";
 import type { JsonParts } from "../../../http/send-json.ts";
 import { toChunks } from "../chunks.ts";
@@ -76,14 +76,17 @@ export class StagedSearch implements StageSource {
   }
 
   async *readField(ids: readonly string[], field: string): AsyncGenerator<{ id: string; values: FieldValues }, void> {
+    const dateField = toDateField(field);
     for (const chunk of toChunks(ids)) {
       const documents = await this.#load(chunk, null, metadataView);
       for (const id of chunk.filter((each) => documents.has(each))) {
         const values = { scalars: [] as unknown[], dates: [] as number[] };
         visitFields(documents.get(id)?.metadata ?? {}, (name, value) => {
           if (name === field) values.scalars.push(value);
-          else if (isDateField(name) && fromDateField(name) === field && typeof value === "number")
-            values.dates.push(value);
+          else if (name !== dateField) return;
+          else if (typeof value === "number") values.dates.push(value);
+          // The digits of a large integer follow its rounded value.
+          else values.scalars.splice(-1, 1, BigInt(String(value)));
         });
         yield { id, values };
       }

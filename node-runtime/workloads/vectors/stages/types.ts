@@ -30,7 +30,7 @@ export interface Order {
   readonly field: string;
   readonly isDescending: boolean;
   /** Inclusive. */
-  readonly start: number | undefined;
+  readonly start: number | bigint | undefined;
 }
 
 export interface Stage {
@@ -54,8 +54,8 @@ export interface Ranked {
   readonly id: string;
   readonly score: number;
   readonly distance?: number | undefined;
-  readonly order_value?: number | undefined;
-  readonly group?: string | number | undefined;
+  readonly order_value?: number | bigint | undefined;
+  readonly group?: string | number | bigint | undefined;
 }
 
 /** Reads one collection within the limits of the request's API key. */

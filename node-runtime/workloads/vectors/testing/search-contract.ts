@@ -44,6 +44,7 @@ export function testSearchFeatures(start: Start, engine: "usearch" | "weaviate")
       engine === "usearch" ? testSparseSearch(owner, tenant) : testSparseError(owner),
     );
     await t.test("numbers keep every digit", () => testNumbers(owner));
+    await t.test("groups and order_by distinguish 64-bit integers", () => testLongIntegers(owner));
     await t.test("large requests, exact searches and pages of the Qdrant API", () => testLargeRequests(owner));
   });
 }
@@ -194,6 +195,33 @@ async function testNumbers(owner: VectorClient): Promise<void> {
     );
     assert.ok(text.includes(`"points":[{"id":1,"payload":{${fields},"more":1}}]`), text);
   }
+}
+
+async function testLongIntegers(owner: VectorClient): Promise<void> {
+  await owner.post("collections", { name: "long", dimension: 1, distance: "dot" });
+  const base = 2n ** 63n;
+  // All round to the same number. One large group has the best scores, and the order is the reverse of the IDs.
+  const points = range(300).map(
+    (at) =>
+      `{"id":${100 + at},"vector":[${at}],"payload":{"at":${base + 300n - BigInt(at)},"of":${base + BigInt(Math.min(at, 2))}}}`,
+  );
+  const send = async (method: string, path: string, body: string): Promise<string[]> => {
+    const { text } = await owner.sendText(method, `/collections/long/points${path}`, body);
+    assert.match(text, /"status":"ok"/);
+    return Array.from(text.matchAll(/"(?:id|order_value)":(\d+)/g), ([, digits = ""]) => digits);
+  };
+  await send("PUT", "", `{"points":[${points.join()}]}`);
+  const groups = [base + 2n, 399, 398, base + 1n, 101, base, 100];
+  assert.deepEqual(
+    await send("POST", "/query/groups", '{"query":[1],"group_by":"of","group_size":2}'),
+    groups.map(String),
+  );
+  const scroll = (order: string) => send("POST", "/scroll", `{"limit":2,"order_by":${order}}`);
+  assert.deepEqual(await scroll('"at"'), [399, base + 1n, 398, base + 2n].map(String));
+  assert.deepEqual(
+    await scroll(`{"key":"at","direction":"desc","start_from":${base + 5n}}`),
+    [395, base + 5n, 396, base + 4n].map(String),
+  );
 }
 
 async function testLargeRequests(owner: VectorClient): Promise<void> {
