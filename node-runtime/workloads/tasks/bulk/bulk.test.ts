@@ -4,7 +4,6 @@ import { until } from "../../../../test/support/until.ts";
 import { getDefaultPauseEnd, writePauseEnd } from "../../../cluster/deletion-pause.ts";
 import { assertRejected, call, finishAll, openApp, readCounts, submitMany } from "../testing/app.ts";
 import { createNode, indexKeys } from "../testing/nodes.ts";
-import { saveBulkOperation } from "./bulk-operation.ts";
 
 const path = "/api/bulk-operations";
 
