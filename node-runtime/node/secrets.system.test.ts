@@ -87,7 +87,14 @@ function variants(directory: string, providerUrl: string): Record<string, Varian
             },
           },
           upstreams: [
-            { registry: "registry.test", username: "acme", password: secrets["artifacts.upstreams.[].password"] },
+            {
+              registry: "registry.test",
+              username: "acme",
+              password: secrets["artifacts.upstreams.[].password"],
+              proxy_url: "http://127.0.0.1:9",
+              proxy_username: "acme",
+              proxy_password: secrets["artifacts.upstreams.[].proxyPassword"],
+            },
           ],
         },
       },

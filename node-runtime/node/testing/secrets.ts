@@ -26,6 +26,7 @@ export const secrets = {
   "artifacts.storage.s3.accessKeyId": "SECRETOBJECTID4D5E6F",
   "artifacts.storage.s3.secretAccessKey": "SECRET-object-key-Nv1Cg5yR",
   "artifacts.upstreams.[].password": "SECRET-upstream-password-Xe8Hb3kU",
+  "artifacts.upstreams.[].proxyPassword": "SECRET-proxy-password-Tm5Rw9cZ",
   /** Valid and invalid credentials that clients present. */
   password: "SECRET-password-Dk8Ju1oM",
   wrongKey: "SECRET-wrong-key-Ea7Lp3zT",
