@@ -100,8 +100,9 @@ export function blamesRequest({ fields: { type, code } }: BackendError): boolean
   return names.some((name) => requestErrorNames.test(String(name)));
 }
 
-/** Hosted APIs reject a prompt with 403 too. */
+/** Hosted APIs reject a prompt with 403 too. A message about the credential may quote it, so it never counts. */
 export function isModerated({ message, fields: { code = "" } }: BackendError): boolean {
+  if (/key|token|credential|account|organization/i.test(message)) return false;
   return /\bflagged\b|moderation|content.(?:policy|filter)/i.test(`${code} ${message}`);
 }
 

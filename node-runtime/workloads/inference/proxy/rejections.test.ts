@@ -54,6 +54,8 @@ test("a backend's 401 or 403 reaches neither the client nor, with its body, the 
     rejecting.handler = json({ error: { message: "Incorrect API key provided: hidden-key" } }, status);
     assert.deepEqual((await send()).outcomes, ["denied", "succeeded"]);
   }
+  rejecting.handler = json({ error: { message: "The API key hidden-key was flagged" } }, 403);
+  assert.deepEqual((await send()).outcomes, ["denied", "succeeded"]);
   gateway.fleet.backends.pop();
   const { status, text } = await send();
   assert.equal(status, 502);
